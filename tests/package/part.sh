@@ -66,7 +66,7 @@ set_up_tests_on() {
     # shellcheck disable=SC2016
     make_root "$1" "$root" --variant=minbase && install -D deploy/setup.sh "$root/srv/deploy/setup.sh" &&
         in_root "$root" sh -ec 'sh /srv/deploy/setup.sh --tests
-            for name in apache2 etcd haproxy nginx php prometheus redis-cli sipp systemd-nspawn; do
+            for name in apache2 etcd haproxy kamailio keepalived nginx php prometheus redis-cli sipp systemd-nspawn; do
                 ldd /srv/build/*/usr/*bin/$name >/srv/libraries
                 ! grep "not found" /srv/libraries || exit 1
             done' && rm -rf --one-file-system "$root"

@@ -43,7 +43,8 @@ SLOW = float(os.environ.get("TALLY_SLOW", "1"))
 
 # The servers that deploy/setup.sh unpacks take precedence over installed ones.
 UNPACKED = ("etcd-server/usr/bin", "nginx/usr/sbin", "prometheus/usr/bin", "redis-tools/usr/bin", "php-cli/usr/bin",
-            "systemd-container/usr/bin", "sip-tester/usr/bin", "apache2-bin/usr/sbin", "haproxy/usr/sbin")
+            "systemd-container/usr/bin", "sip-tester/usr/bin", "apache2-bin/usr/sbin", "haproxy/usr/sbin",
+            "keepalived/usr/sbin", "kamailio/usr/sbin")
 os.environ["PATH"] = os.pathsep.join([*(os.path.join(BUILD, path) for path in UNPACKED), os.environ["PATH"]])
 
 TALLYD = os.path.join(BIN, "tallyd")

@@ -24,9 +24,9 @@ def header(message, name):
     return re.search(rf"(?mi)^{name}: *(.*?)\r$", message)[1]
 
 
-def bound_socket():
+def bound_socket(host=HOST):
     sock = socket.socket(type=socket.SOCK_DGRAM)
-    sock.bind((HOST, 0))
+    sock.bind((host, 0))
     return sock
 
 
@@ -36,6 +36,7 @@ class Dialog:
     def __init__(self, party, call_id, number, local, remote):
         self.party, self.id, self.number, self.local, self.remote = party, call_id, number, local, remote
         self.status = self.answered = self.ended = self.audio_port = self.invite = None
+        self.audio_host = HOST
         self.transferred, self.cseq = False, 0
         party.dialogs[call_id] = self
 
@@ -55,6 +56,7 @@ class Dialog:
         self.status = status
         if status == OK:
             self.answered, self.audio_port = time.monotonic(), int(re.search(r"m=audio (\d+)", message)[1])
+            self.audio_host = re.search(r"c=IN IP4 (\S+)", message)[1]
         else:
             self.ended = time.monotonic()
 
@@ -102,9 +104,11 @@ class Dialog:
 class Party:
     """An endpoint. `respond` maps a called number to a status; REDIRECT sends the call on to that number."""
 
+    dialog_type = Dialog
+
     def __init__(self, phones, name):
-        self.phones, self.name, self.socket = phones, name, bound_socket()
-        self.address = f"{HOST}:{self.socket.getsockname()[1]}"
+        self.phones, self.name, self.socket = phones, name, bound_socket(phones.host)
+        self.address = f"{phones.host}:{self.socket.getsockname()[1]}"
         self.dialogs, self.received, self.respond = {}, [], lambda number: OK
         self.media_port = None  # Where the party receives RTP. By default, all share a port that nobody reads.
 
@@ -127,7 +131,10 @@ class Party:
         body = body.replace("\n", "\r\n")
         head += f"Contact: <sip:{contact or self.name}@{self.address}>\n"
         head += "Content-Type: application/sdp\n" * body.startswith("v=0") + f"Content-Length: {len(body)}\n\n"
-        self.socket.sendto((head.replace("\n", "\r\n") + body).encode(), (HOST, self.phones.pbx_port))
+        self._transmit(head.replace("\n", "\r\n") + body)
+
+    def _transmit(self, message):
+        self.socket.sendto(message.encode(), (HOST, self.phones.pbx_port))
 
     def reply(self, request, status, to=None, contact=None):
         copied = "".join(f"{name}: {header(request, name)}\n" for name in ("Via", "From", "Call-ID", "CSeq"))
@@ -138,7 +145,9 @@ class Party:
         data, sender = self.socket.recvfrom(65536)
         if sender[1] != self.phones.pbx_port:  # Any Asterisk sends RTCP to the port after that of its party's RTP.
             return
-        message = data.decode(errors="replace")
+        self._on_message(data.decode(errors="replace"))
+
+    def _on_message(self, message):
         method, target = message.split()[:2]
         dialog = self.dialogs.get(header(message, "Call-ID"))
         if method == "SIP/2.0":
@@ -158,8 +167,8 @@ class Party:
                 dialog.set_status(status, message)
 
     def _on_call(self, number, message):
-        dialog = Dialog(self, header(message, "Call-ID"), number, header(message, "To") + ";tag=callee",
-                        header(message, "From"))
+        dialog = self.dialog_type(self, header(message, "Call-ID"), number, header(message, "To") + ";tag=callee",
+                                  header(message, "From"))
         dialog.invite = message
         dialog.respond(self.respond(number))
         self.received.append(dialog)
@@ -177,9 +186,11 @@ class Party:
 class Softphones:
     """The parties of one Asterisk, by the name of their endpoint."""
 
+    host, party_type = HOST, Party
+
     def __init__(self, pbx_port, names, audio=True):
         self.pbx_port, self.changed, self._audio, self._closing = pbx_port, threading.Condition(), audio, False
-        self._parties, self._media = {name: Party(self, name) for name in names}, bound_socket()
+        self._parties, self._media = {name: self.party_type(self, name) for name in names}, bound_socket(self.host)
         self._failure, self._thread = "", threading.Thread(target=self._serve_or_fail, daemon=True)
         self._thread.start()
 
@@ -190,7 +201,7 @@ class Softphones:
         return iter(self._parties.values())
 
     def sdp(self, party):
-        return (f"v=0\no=- 1 1 IN IP4 {HOST}\ns=-\nc=IN IP4 {HOST}\nt=0 0\n"
+        return (f"v=0\no=- 1 1 IN IP4 {self.host}\ns=-\nc=IN IP4 {self.host}\nt=0 0\n"
                 f"m=audio {party.media_port or self._media.getsockname()[1]} RTP/AVP 0\n")
 
     def endpoints(self, context_of):
@@ -215,7 +226,7 @@ class Softphones:
         for party in self:
             for dialog in party.dialogs.values():
                 if dialog.answered and not dialog.ended:
-                    self._media.sendto(packet, (HOST, dialog.audio_port))
+                    self._media.sendto(packet, (dialog.audio_host, dialog.audio_port))
 
     def _serve_or_fail(self):
         """pytest omits the exception of a thread if the test fails too."""

@@ -1,0 +1,112 @@
+"""Test fixture: machines on a private LAN, with nodes, real Asterisks and other servers. Requires root."""
+
+import os
+import shutil
+import subprocess
+import time
+
+from support.asterisk.lan_phones import LanPhones
+from support.asterisk.metered_office import RTP_PORTS
+from support.asterisk.pbx import BASE_INCLUDE, Pbx, read, write
+from support.harness import avoid_midnight, die_with_parent, eventually
+from support.joined_cluster import JoinTest
+from support.machines import Lan, Space
+from support.netns import Host, Namespace
+
+PHONES_HOST = "192.0.2.254"
+MODULES = ("res_pjsip_header_funcs", "res_pjsip_endpoint_identifier_ip", "func_hangupcause")
+
+
+def path_of(program):
+    path = shutil.which(program)
+    assert path, f"{program} is missing: sh deploy/setup.sh --tests"
+    return path
+
+
+class LanHost(Host):
+    """A network namespace with the interface eth0. It shares the test's files."""
+
+    def __init__(self, lan, address):
+        self.lan, self.address, self.hosts = lan, address, None
+        self.space = Space(["--net"], "sh", "-c", "ip link set lo up; echo ready; exec sleep infinity")
+        self.port, self.namespace = lan.plug(self.space, address), Namespace(self.space.pid)
+
+    def set_cable(self, plugged):
+        self.lan.run("ip", "link", "set", self.port, "up" if plugged else "down")
+
+    def close(self):
+        self.namespace.close()
+        self.space.close()
+
+
+class LanPbx(Pbx):
+    """An Asterisk on a host, with SIP on port 5060 of `bind`. `endpoints` may use the template [endpoint]."""
+
+    def __init__(self, host, bind, endpoints):
+        self.host = host
+        with host.namespace:
+            super().__init__(17, "", RTP_PORTS)
+        self.callees.close()
+        write(self.folder, extensions="[globals]\n#include globals_custom.conf\n#include extensions_custom.conf\n",
+              pjsip=f"[udp]\ntype = transport\nprotocol = udp\nbind = {bind}\n[endpoint](!)\ntype = endpoint\n"
+                    f"allow = !all,ulaw\ndirect_media = no\ndtmf_mode = info\ntrust_id_inbound = yes\n{endpoints}",
+              modules=read(self.folder, "modules.conf") + "".join(f"load = {name}.so\n" for name in MODULES),
+              features="[featuremap]\natxfer => *2\n")
+
+    def start(self):
+        with self.host.namespace:
+            super().start()
+        self.ami.action("Events", EventMask="call,cdr,user")
+
+    def calls(self):
+        """Returns a line for each channel, except the watcher."""
+        return [line for line in self.ami.cli("core show channels concise").splitlines()
+                if "!" in line and "!tally-watch!" not in line]
+
+    def wait_idle(self):
+        """Waits until all calls have ended and their counts are delivered."""
+        eventually(lambda: time.sleep(0.1) or not self.calls(), 60, "all channels end")
+
+
+class LanTest(JoinTest):
+    def setUp(self):
+        super().setUp()
+        avoid_midnight()
+        self.lan, self.pbxs, self.server_logs = Lan(), [], []
+        self.addCleanup(self.lan.close)
+
+    def host(self, number):
+        self.addCleanup((host := LanHost(self.lan, f"192.0.2.{number}")).close)
+        return host
+
+    def plug_in_phones(self, names, server):
+        namespace = Namespace(self.lan.space.pid)
+        self.addCleanup(namespace.close)
+        with namespace:
+            self.phones = LanPhones(PHONES_HOST, names, server)
+        self.addCleanup(self.phones.close)
+
+    def asterisk(self, host, bind, endpoints, node, dialplan, **variables):
+        self.addCleanup((pbx := LanPbx(host, bind, endpoints)).close)
+        pbx.start()
+        self.server_logs.append(log := os.path.join(self.folder, f"asterisk-{host.address}.log"))
+        os.symlink(os.path.join(pbx.root, "log", "full"), log)
+        self.addCleanup(lambda: os.replace(shutil.copy(log, f"{log}.copy"), log))  # close() deletes the original.
+        pbx.use(node, f"{dialplan}[sentinel]\nexten => s,1,Answer()\n", [BASE_INCLUDE], **variables)
+        self.pbxs.append(pbx)
+        return pbx
+
+    def serve(self, host, program, *arguments, **env):
+        """Runs a server on the host, with a /run of its own. Killing the returned process ends all of its processes."""
+        self.server_logs.append(os.path.join(self.folder, f"{program}-{len(self.server_logs)}.log"))
+        with open(self.server_logs[-1], "wb") as log, host.namespace:
+            process = subprocess.Popen(["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec",
+                                        'mount -t tmpfs tmpfs /run; exec "$@"', "sh", path_of(program), *arguments],
+                                       stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=os.environ | env,
+                                       preexec_fn=die_with_parent)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def node_logs(self):
+        return super().node_logs() + "".join(f"--- {path}\n{read(path)[-6000:]}" for path in self.server_logs)

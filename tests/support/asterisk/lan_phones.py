@@ -1,0 +1,113 @@
+"""Softphones on a LAN. They reach several servers, authenticate, and follow a proxy's Record-Route."""
+
+import hashlib
+import itertools
+import re
+
+from support.asterisk.softphones import OK, REDIRECT, Dialog, Party, Softphones, header
+
+SIP_PORT, UNAUTHORIZED = 5060, 407
+_serials = itertools.count(1)
+
+
+def headers(message, name):
+    return re.findall(rf"(?mi)^{name}: *(.*?)\r$", message)
+
+
+def md5(*parts):
+    return hashlib.md5(":".join(parts).encode()).hexdigest()
+
+
+class LanDialog(Dialog):
+    """`target` and `route` are the dialog's remote target and route set. `extra` is added to each request."""
+
+    target, route, extra = "", (), ""
+
+    def request(self, method, headers="", body="", branch=None):
+        self.cseq += method not in ("ACK", "CANCEL")
+        if method in ("INVITE", "ACK", "CANCEL") and branch:
+            branch = f"{branch}-{self.cseq}"
+        self.party.send(f"{method} {self.target} SIP/2.0\n"
+                        f"Via: SIP/2.0/UDP {self.party.address};branch=z9hG4bK{branch or next(_serials)}\n"
+                        + "".join(f"Route: {each}\n" for each in self.route) +
+                        f"From: {self.local}\nTo: {self.remote}\nCall-ID: {self.id}\nCSeq: {self.cseq} {method}\n"
+                        f"Max-Forwards: 70\n{self.extra}{headers}", body)
+
+    def set_status(self, status, message):
+        super().set_status(status, message)
+        if status == OK:
+            self.target = re.search("<(.*?)>", header(message, "Contact"))[1]
+            self.route = headers(message, "Record-Route")  # There is at most one proxy, so the order does not matter.
+
+
+class LanParty(Party):
+    """Its password is its name. New calls go to `server`, an IP address."""
+
+    dialog_type, server = LanDialog, None
+    forward_once = None  # The number to which the party redirects its next call.
+
+    def call(self, number, caller_id=None, extra=""):
+        with self.phones.changed:
+            dialog = LanDialog(self, f"lan{next(_serials)}", number, f"<sip:{self.name}@{self.server}>;tag=caller",
+                               f"<sip:{number}@{self.server}>")
+            dialog.target = f"sip:{number}@{self.server}"
+            dialog.extra = f"P-Asserted-Identity: <sip:{caller_id or self.name}@{self.server}>\n{extra}"
+            dialog.request("INVITE", body=self.phones.sdp(self), branch=dialog.id)
+        return dialog
+
+    def reply(self, request, status, to=None, contact=None):
+        copied = "".join(f"{name}: {value}\n" for name in ("Via", "Record-Route", "From", "Call-ID", "CSeq")
+                         for value in headers(request, name))
+        self.send(f"SIP/2.0 {status} -\n{copied}To: {to or header(request, 'To')}\n",
+                  self.phones.sdp(self) if status == OK and request.startswith("INVITE") else "", contact)
+
+    def _transmit(self, message):
+        if message.startswith("SIP/2.0"):
+            host = re.search(r"UDP ([\d.]+)", header(message, "Via"))[1]
+        else:
+            host = re.search(r"sip:(?:[^@]*@)?([\d.]+)", [*headers(message, "Route"), message.split()[1]][0])[1]
+        self.socket.sendto(message.encode(), (host, SIP_PORT))
+
+    def receive(self):
+        data, sender = self.socket.recvfrom(65536)
+        if sender[1] == SIP_PORT:
+            self._on_message(data.decode(errors="replace"))
+
+    def _on_call(self, number, message):
+        target, self.forward_once = self.forward_once, None
+        if not target:
+            super()._on_call(number, message)
+            return
+        dialog = LanDialog(self, header(message, "Call-ID"), target, header(message, "To") + ";tag=callee",
+                           header(message, "From"))
+        dialog.invite = message
+        dialog.respond(REDIRECT)
+
+    def _on_response(self, dialog, status, message):
+        if status < OK or header(message, "CSeq") != f"{dialog.cseq} INVITE":
+            return
+        first_remote, dialog.remote = dialog.remote, header(message, "To")
+        if status != UNAUTHORIZED and not dialog.status:
+            dialog.set_status(status, message)
+        dialog.request("ACK", branch=status != OK and dialog.id)
+        if status == UNAUTHORIZED:
+            dialog.remote = first_remote
+            dialog.request("INVITE", self._credentials(message, dialog.target), self.phones.sdp(self), dialog.id)
+
+    def _credentials(self, challenge, uri):
+        realm, nonce = (re.search(f'{name}="(.*?)"', challenge)[1] for name in ("realm", "nonce"))
+        response = md5(md5(self.name, realm, self.name), nonce, md5("INVITE", uri))
+        return (f'Proxy-Authorization: Digest username="{self.name}", realm="{realm}", nonce="{nonce}", uri="{uri}", '
+                f'response="{response}"\n')
+
+
+class LanPhones(Softphones):
+    """Create it in the network namespace that has the address `host`."""
+
+    party_type = LanParty
+
+    def __init__(self, host, names, server):
+        self.host = host
+        super().__init__(SIP_PORT, names)
+        for party in self:
+            party.server = server
