@@ -4,8 +4,9 @@ Each entry is a prefix of FILE::CLASS::TEST. A test runs unless it is in LEFT_OU
 
 import pytest
 
-# These build 0.5.0, 0.6.0 or 0.7.0, and are the only tests of Asterisk and money that CI leaves out.
-# It does test the data and include files of those releases.
+# These two lists have the only tests of Asterisk and money that CI leaves out.
+DEPLOYMENTS = ("test_deployments.py",)  # They wait for failovers, with several Asterisks each.
+# These build 0.5.0, 0.6.0 or 0.7.0. CI does test the data and include files of those releases.
 BUILD_OLDER_RELEASES = (
     "test_backup_history.py::Billing::test_0_5_0_",
     "test_call_leases.py::WithAnOlderPeer",
@@ -28,7 +29,7 @@ BUILD_OLDER_RELEASES = (
 )
 
 LEFT_OUT = (
-    *BUILD_OLDER_RELEASES,
+    *DEPLOYMENTS, *BUILD_OLDER_RELEASES,
     # Slow tests of clusters and storage
     "test_backup.py::InACluster", "test_backup.py::Restore::test_killed_at_any_moment", "test_backup.py::UnderLoad",
     "test_clone.py", "test_ctl_fsck.py::Fsck::test_verify_finds", "test_ctl_fsck.py::Fsck::test_what_it_says_of_each",
