@@ -2,9 +2,11 @@
 
 import json
 import os
+import shutil
 import socket
 import subprocess
 import unittest
+from pathlib import Path
 
 from support.cluster import Cluster
 from support.harness import TALLYCTL, TALLYD, eventually, run
@@ -115,6 +117,21 @@ class Doctor(Cluster):
         self.assertChange(self.lines(node)["key"], "No such file", "backup")
         os.chmod(node.state, 0o777)
         self.assertChange(self.lines(node)["directory"], "mode 777", "chmod 700")
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root, to become another user")
+    def test_a_user_without_access_to_the_state_checks_asterisk_and_is_told_what_is_skipped(self):
+        node = self.node(scripts="").start()
+        os.chmod(self.folder, 0o755)
+        os.chmod(os.path.dirname(node.conf), 0o755)
+        shutil.copy(TALLYCTL, self.folder)
+        Path(self.folder, "asterisk").write_text("#!/bin/sh\necho 0 variables\n", encoding="ascii")
+        Path(self.folder, "asterisk").chmod(0o755)
+        done = subprocess.run([f"{self.folder}/tallyctl", "-c", node.conf, "--json", "doctor"], user=65534, group=65534,
+                              capture_output=True, text=True, env={"PATH": f"{self.folder}:/usr/bin:/bin"})
+        lines = [json.loads(line) for line in done.stdout.splitlines()]
+        self.assertEqual(({line["check"] for line in lines} - {"clock"}, done.stderr), ({"skipped", "asterisk"}, ""))
+        self.assertRegex(lines[0]["what"], f"may not enter {node.state}, .* as root to check the node")
+        self.assertIn("the include file is not loaded", done.stdout)
 
     def test_memory_is_no_disk_and_little_room_is_told(self):
         disk = self.small_disk("20m")

@@ -182,12 +182,28 @@ static void examine(struct doctor *d)
         checks[i](d);
 }
 
+/* For a user such as Asterisk's, who has its console but no access to the node. */
+static void examine_without_node(struct doctor *d)
+{
+    doctor_warn(
+        d, "skipped",
+        "this user may not enter %s, so only Asterisk and the clock are checked. Run doctor "
+        "as root to check the node, its disk, ports, listeners, backups, history and "
+        "cluster, and its barred numbers, locks and allowances",
+        d->conf != NULL ? d->conf->state_dir : "the state directory");
+    doctor_clock(d);
+    doctor_asterisk(d);
+    doctor_sounds(d);
+}
+
 static enum doctor_state state_at(const char *path)
 {
     DIR *dir = opendir(path);
     const struct dirent *entry;
     bool is_empty = true;
 
+    if (dir == NULL && errno == EACCES && access(path, X_OK) != 0)
+        return DOCTOR_STATE_FORBIDDEN;
     if (dir == NULL)
         return errno == ENOENT ? DOCTOR_STATE_MISSING : DOCTOR_STATE_EXISTS;
     while (is_empty && (entry = readdir(dir)) != NULL)
@@ -210,6 +226,8 @@ static enum ctl_exit enter_state_dir(struct doctor *d)
     memcpy(path, location.state_dir, sizeof path);
     if (d->ctl->cmdline->option[CTL_OPT_DIR] == NULL)
         d->state = state_at(path);
+    if (d->state == DOCTOR_STATE_FORBIDDEN)
+        return CTL_OK;
     if (d->state != DOCTOR_STATE_EXISTS &&
         chdir(d->state == DOCTOR_STATE_EMPTY ? path : dirname(path)) == 0)
         return CTL_OK;
@@ -235,7 +253,10 @@ static enum ctl_exit doctor_run(struct ctl *ctl)
         return CTL_USAGE;
     d.conf = conf;
     d.lines = json_array();
-    examine(&d);
+    if (d.state == DOCTOR_STATE_FORBIDDEN)
+        examine_without_node(&d);
+    else
+        examine(&d);
     json_array_foreach(d.lines, i, line)
     {
         if (ctl->json)
@@ -260,7 +281,7 @@ const struct ctl_command ctl_doctor_command = {
         "the state directory and key, and the clock. With a configuration, also checks\n"
         "file descriptors, ports, and the local Asterisk's dialplan, modules and sounds.\n"
         "Reports whether the node is serving. If it is running, also checks its sandbox,\n"
-        "its systemd unit and etcd.\n\n"
+        "its systemd unit and etcd. As Asterisk's user, it skips the node's checks.\n\n"
         "Example: before the first call\n"
         "  tallyctl doctor\n",
     .without_node = true,

@@ -12,7 +12,12 @@
 #include "replica/ctl/lib/processes.h"
 
 /* The state directory, which is empty or missing before the first start. */
-enum doctor_state { DOCTOR_STATE_EXISTS, DOCTOR_STATE_EMPTY, DOCTOR_STATE_MISSING };
+enum doctor_state {
+    DOCTOR_STATE_EXISTS,
+    DOCTOR_STATE_EMPTY,
+    DOCTOR_STATE_MISSING,
+    DOCTOR_STATE_FORBIDDEN, /* this user may not enter it, so only Asterisk is checked */
+};
 
 struct doctor {
     enum doctor_state state;
