@@ -149,7 +149,9 @@ struct conf_web {
 
 /* [api]: the HTTP API. */
 struct conf_api {
-    struct conf_listen listen;  /* len 0: disabled */
+    struct conf_listen listen; /* len 0: disabled */
+    struct conf_listen
+        fallback; /* fallback-listen: copied to `listen` if that is not set */
     char cert[4096], key[4096]; /* absolute paths; both "" without TLS */
     bool plain_http;            /* plain-http: a proxy or VPN protects the port */
 };

@@ -155,6 +155,7 @@ enum err conf_check_programs(struct conf_parse *p);
 enum err conf_check_etcd(struct conf_parse *p);
 enum err conf_check_copies(struct conf_parse *p);
 enum err conf_check_pages(struct conf_parse *p);
+enum err conf_choose_api_listener(struct conf_parse *p);
 enum err conf_check_api(struct conf_parse *p);
 enum err conf_check_tokens(struct conf_parse *p);
 

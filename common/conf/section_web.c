@@ -65,11 +65,26 @@ static const struct conf_setting settings[] = {
     {"web", "embed", &type_sites, FIELD(web_embed), 0, 0, ""},
     {"web", "overview", &conf_type_switch, FIELD(web_overview), 0, 0, "yes"},
     {"api", "listen", &conf_type_address, FIELD(api.listen), 0, 0, ""},
+    {"api", "fallback-listen", &conf_type_address, FIELD(api.fallback), 0, 0, ""},
     {"api", "cert", &conf_type_path, FIELD(api.cert), 0, CONF_TEXT_SIZE - 1, ""},
     {"api", "key", &conf_type_path, FIELD(api.key), 0, CONF_TEXT_SIZE - 1, ""},
     {"api", "plain-http", &conf_type_switch, FIELD(api.plain_http), 0, 0, "no"},
 };
 const struct conf_table conf_web_table = {CONF_TABLE(settings)};
+
+enum err conf_choose_api_listener(struct conf_parse *p)
+{
+    struct conf_api *api = &p->conf->api;
+
+    if (api->fallback.len > 0 && !conf_is_loopback(&api->fallback))
+        return conf_refuse(p, api->fallback.line, ERR_MALFORMED,
+                           "fallback-listen = %s: expected a loopback address. For any "
+                           "other, use listen",
+                           api->fallback.text);
+    if (api->listen.len == 0)
+        api->listen = api->fallback;
+    return ERR_OK;
+}
 
 enum err conf_check_api(struct conf_parse *p)
 {

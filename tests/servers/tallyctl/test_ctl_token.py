@@ -38,6 +38,16 @@ class Lan(ServerTest):
     def fingerprint(self):
         return hashlib.sha256(ssl.PEM_cert_to_DER_cert(self.cert.read_text("ascii"))).digest().hex(":").upper()
 
+    def test_the_new_listener_replaces_a_fallback_which_must_be_on_loopback(self):
+        def listener():
+            return re.search(r"\[api\]\nlisten = (\S+)", run(TALLYCTL, "config", "show", str(self.conf)).stdout)[1]
+        self.write_conf("[api]\nfallback-listen = 192.0.2.1:4681\n")
+        self.assertIn("expected a loopback address", self.lan(code=1).stderr)
+        self.write_conf("[api]\nfallback-listen = 127.0.0.1:4681\n")
+        self.assertEqual(listener(), "127.0.0.1:4681")
+        self.lan("--address", "pbx.example.org")
+        self.assertRegex(listener(), r"^0\.0\.0\.0:8\d+$")
+
     def test_the_certificate_is_one_that_browsers_accept(self):
         done = self.lan("--address", "pbx.example.org")
         self.assertRegex(done.stdout, r"\nlisten = 0\.0\.0\.0:8\d+\n")

@@ -173,7 +173,9 @@ static bool provide_certificate(const struct conf *conf, const char *host,
 
 bool lan_prepare(const struct conf *conf, const char *address, struct lan_setup *setup)
 {
-    const bool listens = conf->api.listen.len > 0;
+    /* The new line `listen` replaces fallback-listen. */
+    const bool listens =
+        conf->api.listen.len > 0 && conf->api.listen.line != conf->api.fallback.line;
     struct endpoint at = {0};
     char authority[sizeof setup->url - sizeof "https://"];
 
