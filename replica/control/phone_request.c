@@ -63,6 +63,7 @@ bool phone_request_read(struct phone_request *r, const struct control_view *view
     if (*response != NULL)
         return false;
     r->view = view;
+    r->json = json;
     r->scope = phone_request_scope(view);
     r->store = (struct phone_store){view->core, phone, r->scope.country};
     phone_scope_fill(&r->scope);
@@ -95,7 +96,7 @@ void phone_request_author(const struct phone_request *r, char author[PHONE_AUTHO
     const char *name = buffer;
 
     if (r->view->token != NULL)
-        name = r->view->token->name;
+        token_author(r->view, r->json, buffer);
     else if (getpwuid_r(uid, &entry, buffer, sizeof buffer, &user) == 0 && user != NULL)
         name = user->pw_name;
     else

@@ -7,6 +7,7 @@
 /* The phone that a request names, as its client may see it. It points into itself. */
 struct phone_request {
     const struct control_view *view;
+    const json_t *json; /* the request */
     struct phone_store store;
     struct phone_scope scope;
     struct phone_facts facts;
@@ -28,7 +29,7 @@ bool phone_request_step(struct phone_request *r, const struct control_view *view
 
 /* ---- for handlers that write ---- */
 
-/* Gets the name of the client's token, or else of its Unix user. */
+/* Gets the client's token_author(), or else the name of its Unix user. */
 void phone_request_author(const struct phone_request *r, char author[PHONE_AUTHOR_SIZE]);
 /* Submits the step's write, and returns the handler's result. */
 json_t *phone_request_write(const struct phone_request *r,

@@ -1,5 +1,6 @@
 #include "replica/control/token_access.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "common/request/refusal.h"
@@ -19,6 +20,16 @@ bool token_authenticate(struct control_view *view, const json_t *json, json_t **
         *refusal = refuse(REFUSAL_TYPE_UNAUTHORIZED,
                           json_string("the token is wrong or revoked"));
     return view->token != NULL;
+}
+
+void token_author(const struct control_view *view, const json_t *json,
+                  char author[CONF_TOKEN_NAME_MAX + 1])
+{
+    const char *user = json_get_text(json, "token_user", "");
+    const int len = snprintf(author, CONF_TOKEN_NAME_MAX + 1, "%s", view->token->name);
+
+    if (*user != '\0')
+        snprintf(author + len, (size_t)(CONF_TOKEN_NAME_MAX + 1 - len), "/%s", user);
 }
 
 /* A missing name is left to the handler, which rejects it or lists only readable names. */
@@ -80,12 +91,13 @@ bool token_may_list(const struct control_view *view, const char *name, size_t le
 
 static json_t *do_token(const struct control_view *view, const json_t *json)
 {
+    char author[CONF_TOKEN_NAME_MAX + 1];
     json_t *response;
 
-    (void)json;
     if (view->token == NULL)
         return control_error("only clients of the HTTP API have a token");
-    response = json_pack("{s:s, s:s}", "name", view->token->name, "nodes",
+    token_author(view, json, author);
+    response = json_pack("{s:s, s:s}", "name", author, "nodes",
                          view->token->reads_nodes ? "read" : "no");
     for (enum conf_right right = 0; right < CONF_RIGHTS; right++)
         json_object_set_new(response, conf_right_names[right], json_array());

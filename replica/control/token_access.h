@@ -11,6 +11,11 @@ bool token_authenticate(struct control_view *view, const json_t *json, json_t **
 bool token_authorize(const struct control_view *view, const struct control_request *row,
                      const json_t *json, json_t **refusal);
 
+/* Gets the name under which a request with a token is recorded: TOKEN, or TOKEN/USER if it has
+ * the member "token_user". The name is cut to the length of a token's. */
+void token_author(const struct control_view *view, const json_t *json,
+                  char author[CONF_TOKEN_NAME_MAX + 1]);
+
 /* Returns true if the client has the right on `name`, as any client without a token has.
  * Otherwise sets *refusal as above, unless `refusal` is NULL. */
 bool token_may(const struct control_view *view, enum conf_right right, const char *name,

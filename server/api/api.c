@@ -330,6 +330,7 @@ static unsigned parse(struct exchange *x, const char *method)
                                   .host = header(x, "Host"),
                                   .origin = header(x, "Origin"),
                                   .fetch_site = header(x, "Sec-Fetch-Site"),
+                                  .user = header(x, "Tally-User"),
                                   .preconditions = preconditions(x),
                                   .body = x->body != NULL ? x->body : "",
                                   .body_len = x->body_len};

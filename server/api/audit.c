@@ -98,7 +98,7 @@ static void add_call(struct line *line, const json_t *call)
     free(key);
 }
 
-static void write_line(const struct line *line, const char *token, const char *address,
+static void write_line(const struct line *line, const char *author, const char *address,
                        enum change change, enum outcome outcome)
 {
     const char *name = line->name != NULL ? line->name : "";
@@ -109,7 +109,7 @@ static void write_line(const struct line *line, const char *token, const char *a
     /* If its response was lost, nothing has validated the name. */
     if (line->name != NULL && !name_valid(name, strlen(name)))
         name = "(invalid name)";
-    log_info("token %s from %s: %s%s%s%s%s%s%s", token, address, change_names[change],
+    log_info("token %s from %s: %s%s%s%s%s%s%s", author, address, change_names[change],
              *name != '\0' ? " " : "", name, line->has_key ? " of " : "",
              line->has_key ? line->keys : "", line->has_key ? more : "",
              outcome_notes[outcome]);
@@ -119,10 +119,14 @@ void api_audit(const struct api_request *request, const json_t *results,
                const struct conf_tokens *tokens, const char *address)
 {
     const struct conf_token *token;
+    char author[CONF_TOKEN_NAME_MAX + sizeof "/" + API_USER_MAX];
 
     if (change_of(json_array_get(request->calls, 0)) == NO_CHANGE)
         return;
     token = conf_token_find(tokens, request->secret);
+    /* During a reload, the state process may accept a token that is new to us. */
+    snprintf(author, sizeof author, "%s%s%s", token != NULL ? token->name : "(unknown)",
+             request->user[0] != '\0' ? "/" : "", request->user);
     for (enum change change = REMEMBER; change < CHANGES; change++) {
         for (enum outcome outcome = DONE; outcome < OUTCOMES; outcome++) {
             struct line line = {.count = 0};
@@ -135,10 +139,8 @@ void api_audit(const struct api_request *request, const json_t *results,
                     outcome_of(json_array_get(results, i)) == outcome)
                     add_call(&line, call);
             }
-            /* During a reload, the state process may accept a token that is new to us. */
             if (line.count > 0)
-                write_line(&line, token != NULL ? token->name : "(unknown)", address,
-                           change, outcome);
+                write_line(&line, author, address, change, outcome);
         }
     }
 }

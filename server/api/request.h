@@ -11,6 +11,7 @@ enum {
     API_BODY_MAX = 64 * 1024, /* bytes */
     API_BATCH_MAX = 500,      /* notes in one request */
     API_SECRET_MAX = 255,     /* bytes */
+    API_USER_MAX = 64,        /* bytes of the header Tally-User that are kept */
     API_ALLOW_SIZE = 48,
 };
 
@@ -30,6 +31,7 @@ struct api_http {
     const char *method;
     const char *target; /* path and query, still percent-encoded */
     const char *authorization, *idempotency_key, *accept, *host, *origin, *fetch_site;
+    const char *user;       /* Tally-User */
     unsigned preconditions; /* the union of api_precondition_of() over all headers */
     const char *body;       /* followed by a NUL; unused if it is too long */
     size_t body_len;
@@ -51,6 +53,7 @@ struct api_request {
     bool is_bearer;  /* the client used the Bearer scheme */
     bool if_absent;  /* the request has If-None-Match: * */
     char secret[API_SECRET_MAX + 1];
+    char user[API_USER_MAX + 1]; /* for whom the token acts, or "" */
     /* The array of requests for the state process. It has one element, except in a batch. */
     json_t *calls;
     char allow[API_ALLOW_SIZE]; /* the path's methods, for status 405 */

@@ -199,11 +199,12 @@ static struct msg_request build_request(const struct control_view *view,
     const char *name = json_get_text(json, "name", ""),
                *key = json_get_text(json, "id", ""),
                *given = json_get_text(json, "reason", "");
-    char reason[2 * TAG_MAX_BYTES];
+    char author[CONF_TOKEN_NAME_MAX + 1], reason[2 * TAG_MAX_BYTES];
     struct msg_request request;
 
-    if (snprintf(reason, sizeof reason, "%s%s%s", view->token->name,
-                 *given != '\0' ? ": " : "", given) > TAG_MAX_BYTES)
+    token_author(view, json, author);
+    if (snprintf(reason, sizeof reason, "%s%s%s", author, *given != '\0' ? ": " : "",
+                 given) > TAG_MAX_BYTES)
         remarks_warn(WARNING_IGNORED, "the end of the reason was cut off: only 64 bytes "
                                       "are stored, including the token's name");
     request = correction_request(name, (int32_t)json_get_number(json, "by"), reason);
