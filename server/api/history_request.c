@@ -58,11 +58,14 @@ json_t *history_request_authorization(const json_t *call)
 static bool append_input(struct helper_job *job, json_t *call, json_t *node)
 {
     json_t *input = json_pack("{s:o, s:O}", "options", json_copy(call), "node", node);
-    char *text = json_object_del(json_object_get(input, "options"), "token") == 0
-                     ? json_dumps(input, JSON_COMPACT)
-                     : NULL;
-    const bool appended = text != NULL && helper_job_append(job, text, strlen(text));
+    json_t *options = json_object_get(input, "options");
+    char *text;
+    bool appended;
 
+    (void)json_object_del(options, "token_user");
+    text =
+        json_object_del(options, "token") == 0 ? json_dumps(input, JSON_COMPACT) : NULL;
+    appended = text != NULL && helper_job_append(job, text, strlen(text));
     free(text);
     json_decref(input);
     return appended;

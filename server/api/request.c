@@ -111,6 +111,26 @@ static bool parse_authorization(const char *header, struct api_request *request)
                                        secret) <= API_SECRET_MAX;
 }
 
+/* The name is stored between spaces, or before a colon. */
+static void parse_user(const char *header, struct api_request *request)
+{
+    snprintf(request->user, sizeof request->user, "%s", header != NULL ? header : "");
+    for (char *at = request->user; *at != '\0'; at++)
+        if (*at <= ' ' || *at > '~' || *at == ':')
+            *at = '_';
+}
+
+/* The member comes only from the header, so that the log and the journal agree. */
+static const char *add_user(const struct api_request *request, json_t *call)
+{
+    if (json_object_get(call, "token_user") != NULL)
+        return "token_user is not an option: use the header Tally-User";
+    if (request->user[0] == '\0' ||
+        (request->kind != API_READ && request->kind != API_WRITE))
+        return NULL;
+    return api_options_add(call, "token_user", json_string(request->user));
+}
+
 /* This precedes parsing, because it also applies to the errors of a malformed request. */
 static bool wants_plain_text(const struct api_http *http)
 {
@@ -288,6 +308,8 @@ static unsigned build_calls(struct api_request *request, json_t *call,
         error = add_id(call, http->idempotency_key);
     if (error == NULL && strcmp(route->request, "check-out") == 0)
         error = api_options_add(call, "reviewed", json_false());
+    if (error == NULL)
+        error = add_user(request, call);
     request->plain_text |= json_object_del(call, "format") == 0;
     if (error != NULL)
         return reject(request, 400, error);
@@ -322,6 +344,7 @@ unsigned api_request_parse(const struct api_http *http, struct api_request *requ
         return reject(request, 401,
                       "expected a token in the Authorization header, as Bearer or as the "
                       "Basic password");
+    parse_user(http->user, request);
     request->calls = json_array();
     call = json_pack("{s:s, s:s, s:s*}", "do", route->request, "token", request->secret,
                      "only", route->only);
