@@ -4,6 +4,7 @@
 
 #include "common/text/decimal.h"
 #include "common/text/name.h"
+#include "replica/ctl/cmd/doctor/freepbx_module.h"
 #include "replica/ctl/cmd/doctor/hidden_hook.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
 
@@ -98,6 +99,17 @@ static bool check_settings(struct doctor *d, const char *globals)
     return has_limit;
 }
 
+static void check_module(struct doctor *d, struct dialplan_console *console)
+{
+    const struct rules_obstacle obstacle = freepbx_module_check_hook(console);
+
+    if (obstacle.cause != NULL)
+        doctor_say(d, "trunks", obstacle.remedy, "no trunk is limited, because %s",
+                   obstacle.cause);
+    else
+        doctor_say(d, "trunks", NULL, "the FreePBX module calls tally-trunk");
+}
+
 bool doctor_trunks(struct doctor *d, const char *globals,
                    struct dialplan_console *console)
 {
@@ -124,7 +136,9 @@ bool doctor_trunks(struct doctor *d, const char *globals,
     doctor_outbound_rules(d, globals, console);
     if (!has_limit)
         return is_loaded;
-    if (!is_loaded)
+    if (freepbx_module_is_loaded(console))
+        check_module(d, console);
+    else if (!is_loaded)
         doctor_say(
             d, "trunks",
             "include it at the end of extensions_custom.conf, and reload the dialplan",

@@ -8,6 +8,7 @@
 #include "common/rules/warning_tone.h"
 #include "replica/ctl/cmd/doctor/bypasses.h"
 #include "replica/ctl/cmd/doctor/emergency.h"
+#include "replica/ctl/cmd/doctor/freepbx_module.h"
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
 #include "replica/ctl/cmd/doctor/site_prefix.h"
 #include "replica/ctl/cmd/doctor/stored_settings.h"
@@ -121,7 +122,10 @@ static void check_route(struct inspection *in, struct slice name, const char *sh
     if (!route.exists && in->is_freepbx)
         doctor_say(
             in->doctor, RULES_CHECK,
-            "use the ID at the end of the route's URL under Connectivity > Outbound Routes",
+            freepbx_module_choose(
+                in->console,
+                "choose the routes again under " MODULE_RULES_PAGE MODULE_THEN_APPLY,
+                "use the ID at the end of the route's URL under Connectivity > Outbound Routes"),
             "%s names the route %s, but FreePBX has no route with this ID", variable,
             shown);
     else if (!route.exists && asterisk_hides_steps(in->dialplan))
@@ -222,7 +226,8 @@ void doctor_rule_phones(struct doctor *d, const char *globals, const char *endpo
             (void)rules_setting_parse(in.setting, in.value[in.setting], &query, &plan);
 }
 
-static void report_invalid(struct doctor *d, enum rules_setting s, const char *value)
+static void report_invalid(const struct inspection *in, enum rules_setting s,
+                           const char *value)
 {
     static const char *const meanwhile[RULES_SETTINGS] = {
         [RULES_PREPAID] = ". Until then, its valid entries apply",
@@ -233,11 +238,17 @@ static void report_invalid(struct doctor *d, enum rules_setting s, const char *v
     char shown[SHOWN_MAX], remedy[256];
 
     doctor_copy_line(shown, sizeof shown, value);
-    snprintf(
-        remedy, sizeof remedy,
-        "write it like %s=%s, or with an empty value to turn the rule off, and reload the dialplan%s",
-        spec->variable, spec->example, meanwhile[s] != NULL ? meanwhile[s] : "");
-    doctor_say(d, RULES_CHECK, remedy, "%s=%s is invalid", spec->variable, shown);
+    if (freepbx_module_is_loaded(in->console))
+        snprintf(remedy, sizeof remedy,
+                 "write it like %s under " MODULE_RULES_PAGE MODULE_THEN_APPLY "%s",
+                 spec->example, meanwhile[s] != NULL ? meanwhile[s] : "");
+    else
+        snprintf(
+            remedy, sizeof remedy,
+            "write it like %s=%s, or with an empty value to turn the rule off, and reload the dialplan%s",
+            spec->variable, spec->example, meanwhile[s] != NULL ? meanwhile[s] : "");
+    doctor_say(in->doctor, RULES_CHECK, remedy, "%s=%s is invalid", spec->variable,
+               shown);
 }
 
 /* Reports what is wrong with a setting. Returns true if it applies as written. */
@@ -252,7 +263,7 @@ static bool check_setting(struct inspection *in, enum rules_setting s)
         return false;
     }
     if (!rules_setting_parse(s, in->value[s], &(struct rules_query){0}, &plan)) {
-        report_invalid(in->doctor, s, in->value[s].at);
+        report_invalid(in, s, in->value[s].at);
         return false;
     }
     if (s == RULES_BARRED && !doctor_number_list(in->doctor, RULES_CHECK, plan.barred))

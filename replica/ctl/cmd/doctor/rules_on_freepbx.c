@@ -1,5 +1,6 @@
 /* replica/ctl/cmd/doctor/rules_on_freepbx.c: Follows an outbound call through the dialplan that
  * FreePBX generates. */
+#include "replica/ctl/cmd/doctor/freepbx_module.h"
 #include "replica/ctl/cmd/doctor/hidden_hook.h"
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
 
@@ -59,6 +60,10 @@ struct rules_obstacle freepbx_check_answer(struct dialplan_console *console,
     const bool has_override = dialplan_exists(console, "tally-trunk-answered");
     const bool is_reached = are_trunks_metered(console);
 
+    if (!is_reached && !has_override && freepbx_module_is_loaded(console))
+        return (struct rules_obstacle){
+            "FreePBX's Dial() does not reach the module's step in [sub-send-obroute-email]",
+            "remove any such context from extensions_override_freepbx.conf. If an update of FreePBX caused this, update Tally"};
     if (!is_reached && !has_override)
         return (struct rules_obstacle){
             OVERRIDE_FILE " is not loaded",
@@ -81,6 +86,8 @@ struct rules_obstacle freepbx_check_answer(struct dialplan_console *console,
 
 struct rules_obstacle freepbx_check_hook(struct dialplan_console *console)
 {
+    if (freepbx_module_is_loaded(console))
+        return freepbx_module_check_hook(console);
     if (!dialplan_exists(console, "tally-trunk-rules"))
         return (struct rules_obstacle){
             FREEPBX_FILE " is not loaded, or is from an older release",
@@ -141,7 +148,9 @@ void freepbx_suggest_free_routes(struct doctor *d, struct dialplan_console *cons
         if (!plan.is_free && freepbx_find_route(console, query.route).is_intra_company)
             doctor_warn(
                 d, RULES_CHECK,
-                "calls on the Intra-Company route %.*s are charged: if it reaches no carrier, add it to TALLY_FREE_ROUTES",
-                (int)query.route.len, query.route.at);
+                "calls on the Intra-Company route %.*s are charged: if it reaches no carrier, add it to %s",
+                (int)query.route.len, query.route.at,
+                freepbx_module_choose(console, "Free Routes under " MODULE_RULES_PAGE,
+                                      "TALLY_FREE_ROUTES"));
     }
 }
