@@ -1,14 +1,17 @@
 """TALLY_SITE keeps a PBX's phones apart from those of another site, whose names have no prefix here."""
 
+import json
 import re
+import shlex
 
 import pytest
 
 from support.asterisk.freepbx_office import FREEPBX_PATHS
 from support.asterisk.metered_office import CALL_PATHS, number_on
+from support.asterisk.pbx import read
 from support.asterisk.rules_office import LOCKED, NO_CALLS, NO_MINUTES, PlainOffice, RulesTest
 from support.asterisk.softphones import OK, REDIRECT
-from support.harness import eventually
+from support.harness import ROOT, eventually
 from support.releases import WITH_MERGES, programs_of
 
 HOME, UNAVAILABLE = "0305550100", "please-try-call-later"
@@ -174,6 +177,31 @@ class OnAsterisk(Shared, RulesTest):
         self.pay("b-101")
         self.assertEqual(self.outcome("101"), OK)
         self.assertIn("Add 101 to that global on the PBX with TALLY_SITE=b-,", self.node_.ctl("phone", "b-101").stdout)
+
+    def test_the_steps_for_a_member_keep_credit_locks_allowances_and_both_sites_stays(self):
+        def to_bill(room):
+            return [json.loads(line)["to_bill"] for line in self.node_.ctl("--json", "stays", room).stdout.splitlines()]
+        section = re.search(r"(?ms)^### Give a member a prefix$.*?^#", read(ROOT, "deploy", "docs", "cluster.md"))[0]
+        settings = {"PREPAID": "101", "MONTHLY_MINUTES": "500,103=0"}
+        self.rules(site="", **settings)
+        self.pay("101", 60 + 9)  # The other site's guest has paid for 9 minutes.
+        self.node_.ctl("lock", "102", "--force")
+        self.node_.ctl("phone", "103", "--minutes", "2000", "--force")
+        self.connects("104")
+        self.office.wait_idle()
+
+        for step in re.split(r"(?m)^\d\. ", section)[1:]:
+            if prefix := re.search(r"TALLY_SITE=([\w-]+)", step):
+                self.rules(site=prefix[1], **settings)
+            for command in re.findall(r"(?m)^ +tallyctl (.*)", step):
+                self.node_.ctl(*shlex.split(command))
+            self.assertEqual(self.outcome("102"), LOCKED)
+        self.assertEqual([self.outcome(phone) for phone in ("101", "103", "104")], [OK] * 3)
+        self.office.wait_idle()
+        self.assertEqual([self.node_.ctl("get", "prepaid", "--of", phone).stdout for phone in ("101", "b-101")],
+                         ["-9\n", "-59\n"])
+        self.assertEqual((to_bill("104"), to_bill("b-104")), ([0, 1], [1]))
+        self.assertEqual(json.loads(self.node_.ctl("--json", "phones", "--locked").stdout)["phone"], "b-102")
 
     def test_own_meters_and_requests_get_the_key(self):
         self.rules()
