@@ -88,7 +88,7 @@ static uint64_t sum_counts(const struct stay_log *log, struct meter meter,
         const struct stay_event *e = &log->event[i];
 
         if (e->is_call && e->period == meter.period &&
-            (counts == ALL_COUNTS || *e->call_id == '\0') &&
+            (counts == ALL_COUNTS || e->call_id == 0) &&
             stay_event_is_within(e, meter.name, meter.in))
             sum += (uint64_t)e->amount;
     }

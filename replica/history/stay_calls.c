@@ -4,16 +4,16 @@
 #include "replica/history/stay_calls.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "common/base/minmax.h"
 #include "replica/core/quotas/quota_record.h"
 
 /* A count, which comes to stand for its call as others are paired with it. */
 struct stay_call {
-    const struct stay_event *count;
-    uint64_t first_ms; /* of the call's counts */
-    uint64_t terms;
+    uint64_t call_id, time_ms;
+    uint32_t terms, seconds;
+    uint64_t period;
+    uint64_t first_ms;     /* of the call's counts */
     uint64_t amount, paid; /* Of credit, `paid` is the part that has paid for a call. */
     uint32_t round;        /* in which it was last paired; each period has one */
     bool is_credit;
@@ -34,12 +34,12 @@ static int order_of(uint64_t a, uint64_t b)
 /* A call is counted when it ends, and its length is rounded up to seconds. */
 static uint64_t length_ms(const struct stay_call *call)
 {
-    return max_u64(call->count->seconds, 1) * 1000;
+    return max_u64(call->seconds, 1) * 1000;
 }
 
 static uint64_t before_end_ms(const struct stay_call *call, uint64_t ms)
 {
-    return call->count->time_ms - min_u64(ms, call->count->time_ms);
+    return call->time_ms - min_u64(ms, call->time_ms);
 }
 
 static uint64_t start_ms(const struct stay_call *call)
@@ -60,6 +60,18 @@ static void sort(struct calls calls, int (*compare)(const void *, const void *))
     qsort(calls.at, calls.count, sizeof *calls.at, compare);
 }
 
+/* Moves the matching calls to the front, and returns them. */
+static struct calls partition(struct calls calls,
+                              bool (*matches)(const struct stay_call *))
+{
+    struct calls front = {calls.at, 0};
+
+    for (struct stay_call *call = calls.at; call < calls.at + calls.count; call++)
+        if (matches(call))
+            swap(call, &front.at[front.count++]);
+    return front;
+}
+
 /* ---- pairing ---- */
 
 /* Says when two counts are of the same call. */
@@ -69,18 +81,17 @@ struct rule {
     bool may_be_late; /* otherwise the middle of the shorter must be within the longer */
 };
 
-static const struct rule same_channel = {.same_id = true,
-                                         .tolerance = 2,
-                                         .may_be_late = true},
-                         equal_legs = {.tolerance = 2},
-                         late_leg = {.tolerance = 2, .may_be_late = true},
-                         /* One leg may be answered while the other still rings. */
-    unequal_legs = {.tolerance = 59};
+static const struct rule same_channel = {
+    .same_id = true, .tolerance = 2, .may_be_late = true};
+static const struct rule equal_legs = {.tolerance = 2};
+static const struct rule late_leg = {.tolerance = 2, .may_be_late = true};
+/* One leg may be answered while the other still rings. */
+static const struct rule unequal_legs = {.tolerance = 59};
 
 static int compare_keys(const struct rule *rule, const struct stay_call *a,
                         const struct stay_call *b)
 {
-    return rule->same_id ? strcmp(a->count->call_id, b->count->call_id)
+    return rule->same_id ? order_of(a->call_id, b->call_id)
                          : order_of(a->terms, b->terms);
 }
 
@@ -90,10 +101,10 @@ static int compare_for_rule(const void *left, const void *right, void *rule)
     int order = compare_keys(rule, a, b);
 
     if (order == 0)
-        order = order_of(a->count->seconds, b->count->seconds);
+        order = order_of(a->seconds, b->seconds);
     if (order == 0)
-        order = order_of(a->count->time_ms, b->count->time_ms);
-    return order != 0 ? order : memcmp(&a->count->id, &b->count->id, sizeof a->count->id);
+        order = order_of(a->time_ms, b->time_ms);
+    return order != 0 ? order : order_of(a->call_id, b->call_id);
 }
 
 /* Returns 0 if the two match and `a` is `longer` seconds longer. Otherwise the result says which
@@ -101,7 +112,7 @@ static int compare_for_rule(const void *left, const void *right, void *rule)
 static int compare_to_pair(const struct rule *rule, int64_t longer,
                            const struct stay_call *a, const struct stay_call *b)
 {
-    const int64_t difference = (int64_t)a->count->seconds - b->count->seconds;
+    const int64_t difference = (int64_t)a->seconds - b->seconds;
     const uint64_t a_ms = before_end_ms(a, length_ms(a) / 2),
                    b_ms = before_end_ms(b, length_ms(b) / 2),
                    reach_ms = rule->may_be_late ? STAY_LATE_COUNT_MS
@@ -143,8 +154,7 @@ static struct calls candidates(struct calls calls, struct rule rule, uint32_t ro
     struct calls found = {calls.at, 0};
 
     for (struct stay_call *call = calls.at; call < calls.at + calls.count; call++)
-        if (call->round != round &&
-            call->count->time_ms + STAY_LATE_COUNT_MS >= near.after_ms &&
+        if (call->round != round && call->time_ms + STAY_LATE_COUNT_MS >= near.after_ms &&
             before_end_ms(call, length_ms(call) + STAY_LATE_COUNT_MS) <= near.before_ms)
             swap(call, &found.at[found.count++]);
     qsort_r(found.at, found.count, sizeof *found.at, compare_for_rule, &rule);
@@ -178,9 +188,8 @@ static void pair(struct calls calls, struct calls counts, struct rule rule,
     if (counts.count == 0)
         return;
     for (size_t i = 0; i < counts.count; i++)
-        near =
-            (struct stay_interval){min_u64(near.after_ms, start_ms(&counts.at[i])),
-                                   max_u64(near.before_ms, counts.at[i].count->time_ms)};
+        near = (struct stay_interval){min_u64(near.after_ms, start_ms(&counts.at[i])),
+                                      max_u64(near.before_ms, counts.at[i].time_ms)};
     calls = candidates(calls, rule, round, near);
     merge_join(calls, counts, &rule, round, 0);
     for (int64_t longer = 1; longer <= rule.tolerance; longer++) {
@@ -193,7 +202,10 @@ static void pair(struct calls calls, struct calls counts, struct rule rule,
 
 static struct stay_call call_of(const struct stay_event *count)
 {
-    return (struct stay_call){.count = count,
+    return (struct stay_call){.call_id = count->call_id,
+                              .time_ms = count->time_ms,
+                              .seconds = count->seconds,
+                              .period = count->period,
                               .first_ms = count->time_ms,
                               .terms = count->terms,
                               .amount = count->amount > 0 ? (uint64_t)count->amount : 0};
@@ -201,9 +213,7 @@ static struct stay_call call_of(const struct stay_event *count)
 
 static uint64_t rank_of_period(const struct stay_call *call)
 {
-    return call->count->period == QUOTA_CALENDAR + CALENDAR_MONTH
-               ? 0
-               : call->count->period + 1;
+    return call->period == QUOTA_CALENDAR + CALENDAR_MONTH ? 0 : call->period + 1;
 }
 
 static int compare_periods(const void *a, const void *b)
@@ -222,11 +232,11 @@ static struct calls find_counts(const struct stay_log *log,
     for (size_t i = 0; i < log->events; i++) {
         const struct stay_event *e = &log->event[i];
 
-        if (*e->call_id == '\0' || !stay_event_is_within(e, q->usage, near))
+        if (e->call_id == 0 || !stay_event_is_within(e, q->usage, near))
             continue;
         counts.at[counts.count] = call_of(e);
         if (!stay_interval_has(q->stay, e->time_ms))
-            counts.at[counts.count].terms = UINT64_MAX;
+            counts.at[counts.count].terms = UINT32_MAX;
         counts.count++;
     }
     return counts;
@@ -279,7 +289,7 @@ static struct calls find_credit(const struct stay_log *log,
     for (size_t i = 0; q->credit != NULL && i < log->events; i++) {
         const struct stay_event *e = &log->event[i];
 
-        if (*e->call_id == '\0' || e->period != QUOTA_ENDLESS ||
+        if (e->call_id == 0 || e->period != QUOTA_ENDLESS ||
             !stay_event_is_within(e, q->credit, q->stay))
             continue;
         credit.at[credit.count] = call_of(e);
@@ -291,36 +301,27 @@ static struct calls find_credit(const struct stay_log *log,
 static int compare_starts(const void *left, const void *right)
 {
     const struct stay_call *a = left, *b = right;
-    int order = order_of(a->round == CREDIT_ROUND, b->round == CREDIT_ROUND);
+    int order = order_of(a->terms, b->terms);
 
-    if (order == 0)
-        order = order_of(a->terms, b->terms);
     if (order == 0)
         order = order_of(start_ms(a), start_ms(b));
-    return order != 0 ? order : memcmp(&a->count->id, &b->count->id, sizeof a->count->id);
+    return order != 0 ? order : order_of(a->call_id, b->call_id);
 }
 
-static int compare_kinds(const void *left, const void *right)
-{
-    const struct stay_call *a = left, *b = right;
-
-    return order_of(a->is_credit, b->is_credit);
-}
-
-/* Returns the first call, and the unpaired ones that overlap it, directly or through each other.
+/* Returns the first call, and those that overlap it, directly or through each other.
  * Successive calls seem to overlap by up to a second, because their lengths are rounded up. */
 static struct calls first_group(struct calls sorted)
 {
     struct calls group = {sorted.at, 1};
 
-    for (uint64_t end_ms = sorted.at->count->time_ms; group.count < sorted.count;
+    for (uint64_t end_ms = sorted.at->time_ms; group.count < sorted.count;
          group.count++) {
         const struct stay_call *next = &sorted.at[group.count];
 
-        if (next->round == CREDIT_ROUND || next->terms != sorted.at->terms ||
+        if (next->terms != sorted.at->terms ||
             start_ms(next) + min_u64(length_ms(next) / 2, 1000) > end_ms)
             break;
-        end_ms = max_u64(end_ms, next->count->time_ms);
+        end_ms = max_u64(end_ms, next->time_ms);
     }
     return group;
 }
@@ -339,20 +340,34 @@ static void settle_group(struct calls group)
             join(call, credit, CREDIT_ROUND);
 }
 
+static bool lacks_credit_pair(const struct stay_call *call)
+{
+    return call->round != CREDIT_ROUND;
+}
+
+static bool is_usage(const struct stay_call *call)
+{
+    return !call->is_credit;
+}
+
 /* A leg that counts credit may span several that count usage, or the reverse. So the credit that is
  * still unpaired pays for all unpaired calls that overlap it. */
 static void settle_overlapping(struct calls calls, struct calls credit)
 {
     const struct calls all = {calls.at, calls.count + credit.count};
+    struct calls rest;
 
-    sort(all, compare_starts);
-    for (struct calls rest = all; rest.count > 0 && rest.at->round != CREDIT_ROUND;) {
+    if (partition(credit, lacks_credit_pair).count == 0)
+        return;
+    rest = partition(all, lacks_credit_pair);
+    sort(rest, compare_starts);
+    while (rest.count > 0) {
         const struct calls group = first_group(rest);
 
         settle_group(group);
         rest = (struct calls){rest.at + group.count, rest.count - group.count};
     }
-    sort(all, compare_kinds);
+    partition(all, is_usage);
 }
 
 /* ---- sums ---- */
@@ -372,16 +387,14 @@ struct stay_calls_sums stay_calls_add_up(const struct stay_log *log,
     struct stay_calls_sums sums = {0};
 
     /* The more certain rules come first. */
-    if (credit.count > 0) {
-        pair(calls, credit, same_channel, CREDIT_ROUND);
-        pair(calls, credit, equal_legs, CREDIT_ROUND);
-        settle_overlapping(calls, credit);
-        pair(calls, credit, late_leg, CREDIT_ROUND);
-    }
+    pair(calls, credit, same_channel, CREDIT_ROUND);
+    pair(calls, credit, equal_legs, CREDIT_ROUND);
+    settle_overlapping(calls, credit);
+    pair(calls, credit, late_leg, CREDIT_ROUND);
     for (size_t i = 0; i < calls.count + credit.count; i++) {
         const struct stay_call *call = &calls.at[i];
 
-        if (!stay_interval_has(query->range, call->count->time_ms))
+        if (!stay_interval_has(query->range, call->time_ms))
             continue;
         if (call->is_credit) {
             sums.spare_credit += call->amount - call->paid;

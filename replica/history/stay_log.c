@@ -1,5 +1,6 @@
 #include "replica/history/stay_log.h"
 
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -137,13 +138,18 @@ static bool withdraw(struct stay_log *log, const struct stay_event *withdrawal)
 
 static void read_call_details(const struct event *count, struct stay_event *added)
 {
+    static const uint8_t key[crypto_shorthash_KEYBYTES];
+    uint8_t hash[crypto_shorthash_BYTES];
     struct call_details details;
     struct slice id;
 
-    if (!call_details_parse(count->text.bytes, count->text.len, &details))
+    if (!call_details_parse(count->text.bytes, count->text.len, &details) ||
+        details.call_id.len == 0)
         return;
     id = call_details_id_end(&details);
-    memcpy(added->call_id, id.at, id.len);
+    crypto_shorthash(hash, (const uint8_t *)id.at, id.len, key);
+    memcpy(&added->call_id, hash, sizeof added->call_id);
+    added->call_id |= 1;
     added->seconds = details.seconds;
 }
 

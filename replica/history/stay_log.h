@@ -14,6 +14,7 @@ struct stay_event {
     uint64_t merged_ms; /* when a merge brought it from another log, or 0 */
     int64_t amount;     /* 0 if the count was withdrawn */
     struct id id;
+    uint64_t call_id; /* a hash of it; 0 unless this is a count with a call id */
     uint32_t terms;   /* the version of the phone's terms under which it was logged */
     uint32_t seconds; /* the length of its call */
     /* How it ends a stay by the rule of version 0.6.0, which stored no notes. STAY_AT_LOG if it
@@ -21,7 +22,6 @@ struct stay_event {
     enum stay_start ends;
     bool is_call, has_max;
     char name[NAME_MAX_BYTES + 1];
-    char call_id[CALL_ID_KEPT_BYTES + 1]; /* "" unless it is a count with an id */
 };
 
 /* Zero-initialize it. All arrays are in log order. */

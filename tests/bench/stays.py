@@ -1,30 +1,40 @@
 """Benchmark for the bills of a stay and a month: their cost must grow only in proportion to the calls."""
 
+import collections
+import contextlib
+import itertools
 import json
+import shutil
 import time
 
 from figures import Report, Series
 from imports import run_tallyctl
 from processes import Failed
-from rivals import Tally
+from rivals import Measured, new_folder
 from support.api_client import Program
 from support.harness import free_port
 from support.http_api import api_settings, request, token, wait_serving
+from support.shifted_clock import DAY, ShiftedClock
 
 BATCH = 20  # calls whose counts are outstanding together
-# The counts of a call, as (quota, period, leg). Only the first kind is billed.
+GUEST, GUEST_SHARE, PHONES = "201", 5, 500  # One phone makes a fifth of the calls, and others share the rest.
+# The counts of a call, as (quota, period, leg). Half of the calls are billed.
 KINDS = ((("minutes", "month", 1), ("minutes", "week", 1)),
          (("minutes", "month", 1), ("prepaid", "none", 1)),
-         (("minutes", "month", 1), ("prepaid", "none", 2)))
+         (("minutes", "month", 1), ("prepaid", "none", 2)),
+         (("minutes", "month", 1),))
 
 
-def add_calls(node: Tally, calls: range) -> None:
-    """All calls are of one phone and overlap, which is the worst case for pairing their counts."""
+def add_calls(node: Measured, clock: ShiftedClock, calls: int) -> None:
+    """Spreads the calls over four weeks. Those of a batch overlap, and are of one phone."""
     with Program(f"{node.state}/ipc/control") as program:
-        for first in range(0, len(calls), BATCH):
-            requests = [{"do": "count", "counter": name, "of": "201", "per": per, "id": f"{call}-{per}",
+        for first in range(0, calls, BATCH):
+            clock.set(clock.now() + 28 * DAY * BATCH // calls)
+            batch = first // BATCH
+            phone = GUEST if batch % GUEST_SHARE == 0 else str(1000 + batch % PHONES)
+            requests = [{"do": "count", "counter": name, "of": phone, "per": per, "id": f"{call}-{per}",
                          "tag": f"{60 + call % 601}s id=179880000{leg}.{call}"}
-                        for call in calls[first:first + BATCH] for name, per, leg in KINDS[call % len(KINDS)]]
+                        for call in range(first, first + BATCH) for name, per, leg in KINDS[call % len(KINDS)]]
             for each in requests:
                 program.begin(each)
             responses = [program.answer()[1] for _ in requests]
@@ -33,11 +43,11 @@ def add_calls(node: Tally, calls: range) -> None:
 
 
 def check(bill: dict, calls: int) -> None:
-    if (bill["minutes"], bill["to_bill"]) != (calls, len(range(0, calls, len(KINDS)))):
+    if (bill["minutes"], bill["to_bill"]) != (calls, calls // 2):
         raise Failed(f"{calls} calls have the bill {bill}")
 
 
-def cpu_ms(node: Tally, calls: int, *command: str) -> float:
+def cpu_ms(node: Measured, calls: int, *command: str) -> float:
     used = run_tallyctl(node, "--json", *command, keep=True)
     check(json.loads(used["output"].splitlines()[-1]), calls)
     return used["CPU time"] * 1000
@@ -55,20 +65,25 @@ def http_seconds(port: int, calls: int) -> float:
 
 def stays(report: Report, settings) -> None:
     report.say("the bills of a stay and a month")
-    calls = (settings.lines or 200000) if settings.full else 3000
-    commands = {"a stay": ("stays", "201"), "a month": ("bill",)}
-    cpu = {(what, count): Series() for what in commands for count in (calls // 10, calls)}
-    port, node, waits = free_port(), Tally(), Series()
-    node.write_conf(scripts=api_settings(port, token("desk", read="*", history="*")))
-    with node:
+    calls = 200000 if settings.full else 2000
+    bills = ("a stay", GUEST_SHARE, ("stays", GUEST)), ("a month", 1, ("bill",))
+    cpu, waits = collections.defaultdict(Series), Series()
+    port = free_port()
+    short = Measured(new_folder("short"))
+    long = Measured(new_folder("long"), scripts=api_settings(port, token("desk", read="*", history="*")))
+    nodes = [(node, ShiftedClock(node, int(time.time()) - 29 * DAY), count)
+             for node, count in ((short, calls // 10), (long, calls))]
+    with contextlib.ExitStack() as stack:
+        for node, clock, count in nodes:
+            stack.callback(shutil.rmtree, node.folder)
+            stack.callback(node.close)
+            add_calls(node.start(), clock, count)
+        for _ in range(settings.rounds):
+            for (what, share, command), (node, _clock, count) in itertools.product(bills, nodes):
+                cpu[what, count].add(cpu_ms(node, count // share, *command))
         wait_serving(port)
-        for added in range(calls // 10), range(calls // 10, calls):
-            add_calls(node, added)
-            for _ in range(settings.rounds):
-                for what, command in commands.items():
-                    cpu[what, added.stop].add(cpu_ms(node, added.stop, *command))
         waits.add(http_seconds(port, calls))
-    for what in commands:
-        report.row("stays", f"the bill of {what} with {calls:,} calls: CPU time", cpu[what, calls],
-                   cpu[what, calls // 10], f"{calls // 10:,} calls:", "12 or less", "ms")
+    for what, share, _command in bills:
+        report.row("stays", f"the bill of {what} with {calls // share:,} calls: CPU time", cpu[what, calls],
+                   cpu[what, calls // 10], f"{calls // share // 10:,} calls:", "12 or less", "ms")
     report.row("stays", f"the bill of a month with {calls:,} calls: wait for the HTTP API", waits, unit="s")
