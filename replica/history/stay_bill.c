@@ -189,6 +189,16 @@ static bool read_account(const struct stay_log *log, const struct stay *stay,
 
 /* ---- a stay ---- */
 
+/* Adds up the billed quota if that is not minutes. The periods beside a credit are separate allowances. */
+static uint64_t other_usage(const struct stay_log *log, const struct stay *stay)
+{
+    const struct stay_quota *quota = &stay->end.quota;
+    const uint64_t credit =
+        quota->per == PER_NONE ? sum_counts(log, meter_of(stay, quota), ALL_COUNTS) : 0;
+
+    return credit != 0 ? credit : usage_of(log, stay, quota, NULL).used;
+}
+
 void stay_add_up(const struct stay_log *log, struct stay *stay)
 {
     const struct stay_quota own = stay_total_quota(&stay->end.quota, STAY_CREDIT),
@@ -216,7 +226,7 @@ void stay_add_up(const struct stay_log *log, struct stay *stay)
     stay->to_bill =
         stay->minutes - (int64_t)min_u64(minutes.paid, (uint64_t)stay->prepaid);
     if (!is_billed_by_minutes)
-        stay->used = (int64_t)usage_of(log, stay, &stay->end.quota, NULL).used;
+        stay->used = (int64_t)other_usage(log, stay);
     classify_cleared(log, stay);
 }
 

@@ -18,11 +18,20 @@ from support.shifted_clock import DAY, ShiftedClock
 
 BATCH = 20  # calls whose counts are outstanding together
 GUEST, GUEST_SHARE, PHONES = "201", 5, 500  # One phone makes a fifth of the calls, and others share the rest.
+PHONES_MAX = 50000  # in a bill of the HTTP API
 # The counts of a call, as (quota, period, leg). Half of the calls are billed.
 KINDS = ((("minutes", "month", 1), ("minutes", "week", 1)),
          (("minutes", "month", 1), ("prepaid", "none", 1)),
          (("minutes", "month", 1), ("prepaid", "none", 2)),
          (("minutes", "month", 1),))
+
+
+def count(program: Program, requests: list[dict]) -> None:
+    for each in requests:
+        program.begin(each)
+    responses = [program.answer()[1] for _ in requests]
+    if any("error" in response for response in responses):
+        raise Failed(f"cannot count a call: {responses}")
 
 
 def add_calls(node: Measured, clock: ShiftedClock, calls: int) -> None:
@@ -35,11 +44,7 @@ def add_calls(node: Measured, clock: ShiftedClock, calls: int) -> None:
             requests = [{"do": "count", "counter": name, "of": phone, "per": per, "id": f"{call}-{per}",
                          "tag": f"{60 + call % 601}s id=179880000{leg}.{call}"}
                         for call in range(first, first + BATCH) for name, per, leg in KINDS[call % len(KINDS)]]
-            for each in requests:
-                program.begin(each)
-            responses = [program.answer()[1] for _ in requests]
-            if any("error" in response for response in responses):
-                raise Failed(f"cannot count a call: {responses}")
+            count(program, requests)
 
 
 def check(bill: dict, calls: int) -> None:
@@ -63,27 +68,43 @@ def http_seconds(port: int, calls: int) -> float:
     return time.monotonic() - started
 
 
+def refusal_seconds(node: Measured, port: int) -> float:
+    with Program(f"{node.state}/ipc/control") as program:
+        for first in range(0, PHONES_MAX, 2 * BATCH):
+            count(program, [{"do": "count", "counter": "minutes", "of": f"room-{phone}", "per": "month", "id": "1"}
+                            for phone in range(first, first + 2 * BATCH)])
+    started = time.monotonic()
+    response = request(port, "GET", "/v1/bill", secret="secret-of-desk")
+    if response.code != 503 or "tallyctl bill" not in response.text:
+        raise Failed(f"the bill of too many phones is not refused with a remedy: {response.text[:200]}")
+    return time.monotonic() - started
+
+
 def stays(report: Report, settings) -> None:
     report.say("the bills of a stay and a month")
     calls = 200000 if settings.full else 2000
     bills = ("a stay", GUEST_SHARE, ("stays", GUEST)), ("a month", 1, ("bill",))
-    cpu, waits = collections.defaultdict(Series), Series()
+    cpu, waits, refusals = collections.defaultdict(Series), Series(), Series()
     port = free_port()
     short = Measured(new_folder("short"))
     long = Measured(new_folder("long"), scripts=api_settings(port, token("desk", read="*", history="*")))
-    nodes = [(node, ShiftedClock(node, int(time.time()) - 29 * DAY), count)
-             for node, count in ((short, calls // 10), (long, calls))]
+    nodes = [(node, ShiftedClock(node, int(time.time()) - 29 * DAY), size)
+             for node, size in ((short, calls // 10), (long, calls))]
     with contextlib.ExitStack() as stack:
-        for node, clock, count in nodes:
+        for node, clock, size in nodes:
             stack.callback(shutil.rmtree, node.folder)
             stack.callback(node.close)
-            add_calls(node.start(), clock, count)
+            add_calls(node.start(), clock, size)
         for _ in range(settings.rounds):
-            for (what, share, command), (node, _clock, count) in itertools.product(bills, nodes):
-                cpu[what, count].add(cpu_ms(node, count // share, *command))
+            for (what, share, command), (node, _clock, size) in itertools.product(bills, nodes):
+                cpu[what, size].add(cpu_ms(node, size // share, *command))
         wait_serving(port)
         waits.add(http_seconds(port, calls))
+        if settings.full:
+            refusals.add(refusal_seconds(long, port))
     for what, share, _command in bills:
         report.row("stays", f"the bill of {what} with {calls // share:,} calls: CPU time", cpu[what, calls],
                    cpu[what, calls // 10], f"{calls // share // 10:,} calls:", "12 or less", "ms")
     report.row("stays", f"the bill of a month with {calls:,} calls: wait for the HTTP API", waits, unit="s")
+    if settings.full:
+        report.row("stays", f"the bill of over {PHONES_MAX:,} phones: wait for the refusal", refusals, unit="s")

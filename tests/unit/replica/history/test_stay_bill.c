@@ -373,6 +373,22 @@ Test(stay_bill, two_months_add_up_to_the_stays_wherever_the_first_one_ends)
     }
 }
 
+Test(stay_bill, an_own_cap_is_used_in_all_its_periods_but_credit_only_in_its_own)
+{
+    const struct table t = {
+        .row = {{CHECK_OUT_MS + 900000, "talk", "month", 7, "420//a", 60},
+                {CHECK_OUT_MS + 1900000, "talk", "week", 2, "99//b", 9},
+                CREDIT(CHECK_OUT_MS + 2900000, 3, "170//c"),
+                {CHECK_OUT_MS + 3900000, "prepaid", "day", 1, "9//d", 0}}};
+    struct stay_log log = log_of(&t, false);
+
+    cr_expect_eq(stay_open(&log, &check_out, &(struct stay_quota){"talk", PER_WEEK}).used,
+                 9);
+    cr_expect_eq(
+        stay_open(&log, &check_out, &(struct stay_quota){"prepaid", PER_NONE}).used, 3);
+    stay_log_clear(&log);
+}
+
 /* The payments were made before the log begins. */
 Test(stay_bill, an_account_is_billed_its_stored_balance)
 {
