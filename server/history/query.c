@@ -99,8 +99,10 @@ static const char *parse_report_option(struct history_query *query, const char *
         return report_parse_unit(text, &query->by) ? NULL : "expected hour, day or month";
     if (strcmp(name, "sum") == 0)
         return parse_flag(&query->sum, value);
+    if (strcmp(name, "check_outs") == 0)
+        return parse_flag(&query->check_outs, value);
     if (strcmp(name, "per") != 0 && strcmp(name, "for") != 0)
-        return "no such option: expected by, since, until, month, kind, of, per, for or sum";
+        return "no such option: expected by, since, until, month, kind, of, per, for, sum or check_outs";
     if (query->period != 0)
         return "\"per\" and \"for\" are mutually exclusive";
     if (strcmp(name, "per") == 0) {
@@ -204,6 +206,8 @@ static const char *parse_option(const struct parser *p, const char *name,
 
 static const char *check_stays(const struct history_query *query)
 {
+    if (query->check_outs && query->kinds != 1U << EVENT_QUOTA)
+        return "\"check_outs\" needs kind=quota";
     if (query->is_stays && query->keys.count == 0)
         return "\"phone\": expected a phone, such as 204";
     if (query->stay.kind != STAY_CHOICE_ALL &&

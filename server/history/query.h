@@ -47,6 +47,7 @@ struct history_query {
     enum calendar_unit by;
     uint64_t period;
     bool sum;
+    bool check_outs; /* only with kinds == 1 << EVENT_QUOTA */
 
     /* For events: */
     struct history_search search;
