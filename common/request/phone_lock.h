@@ -8,10 +8,11 @@
 #define COMMON_REQUEST_PHONE_LOCK_H
 #include "common/request/msg.h"
 
-#define PHONE_LOCK_QUOTA  "toll-fraud"
-#define PHONE_LOCK_PERIOD "for=3650d" /* as listings show it */
+#define PHONE_LOCK_QUOTA    "toll-fraud"
+#define PHONE_LOCK_DURATION "3650d"
+#define PHONE_LOCK_PERIOD   "for=" PHONE_LOCK_DURATION /* as listings show it */
 /* The key that all calls without a phone share. */
-#define PHONE_NONE        "no-phone"
+#define PHONE_NONE          "no-phone"
 
 /* Returns false for PHONE_NONE and for an empty name, which are never locked. */
 bool phone_lock_applies(struct msg_text phone);

@@ -67,13 +67,25 @@ static json_t *json_top_up(const struct phone_balance *b)
                      : json_null();
 }
 
+/* Returns NULL if the summary names no time, and for tallyctl, which prints it as it is. */
+static json_t *json_summary_parts(const struct control_view *view,
+                                  const struct phone_verdict *v)
+{
+    return v->time_ms != 0 && view->token != NULL
+               ? json_pack("{s:s%, s:o, s:s}", "before", v->summary, v->time_start,
+                           "time_ms", control_json_u64(v->time_ms), "after",
+                           v->summary + v->time_end)
+               : NULL;
+}
+
 json_t *phone_json_summary(const struct control_view *view,
                            const struct phone_facts *facts)
 {
     const struct phone_verdict verdict = phone_verdict_of(facts, core_wall(view->core));
 
-    return json_pack("{s:o, s:s, s:s}", "phone", phone_request_key_json(facts->key),
-                     "state", verdict.state, "summary", verdict.summary);
+    return json_pack("{s:o, s:s, s:s, s:o*}", "phone", phone_request_key_json(facts->key),
+                     "state", verdict.state, "summary", verdict.summary, "summary_parts",
+                     json_summary_parts(view, &verdict));
 }
 
 static json_t *json_manual_lock(const struct phone_setting *lock)
@@ -135,11 +147,12 @@ json_t *phone_json_details(const struct phone_request *r)
     const struct phone_facts *facts = &r->facts;
     const struct phone_verdict verdict = phone_verdict_of(facts, core_wall(view->core));
     json_t *json = json_pack(
-        "{s:o, s:s, s:s, s:o, s:o, s:[], s:[], s:[], s:o, s:s}", "phone",
+        "{s:o, s:s, s:s, s:o*, s:o, s:o, s:[], s:[], s:[], s:o, s:s}", "phone",
         phone_request_key_json(facts->key), "state", verdict.state, "summary",
-        verdict.summary, "lock", json_lock(facts->locked_ms), "top_up",
-        json_top_up(verdict.top_up), "balances", "calls", "refusals", "refusals_since_ms",
-        time_or_null(facts->refusals_since_ms), "node", view->about.node_name);
+        verdict.summary, "summary_parts", json_summary_parts(view, &verdict), "lock",
+        json_lock(facts->locked_ms), "top_up", json_top_up(verdict.top_up), "balances",
+        "calls", "refusals", "refusals_since_ms", time_or_null(facts->refusals_since_ms),
+        "node", view->about.node_name);
     int failed = add_notes(r, json);
 
     for (size_t i = 0; i < facts->balances; i++)

@@ -22,16 +22,20 @@ __attribute__((format(printf, 2, 3))) static void append(char text[PHONE_SENTENC
 }
 
 /* Appends the time of day, after the date unless that is today. */
-static void append_time(char text[PHONE_SENTENCE_SIZE], uint64_t ms, uint64_t now_ms)
+static void append_time(struct phone_verdict *v, uint64_t ms, uint64_t now_ms)
 {
     const time_t then_s = (time_t)(ms / 1000), now_s = (time_t)(now_ms / 1000);
     struct tm then = {.tm_mday = 1}, now = {.tm_mday = 1};
 
     localtime_r(&then_s, &then);
     localtime_r(&now_s, &now);
+    v->time_ms = ms;
+    v->time_start = strlen(v->summary);
     if (then.tm_year != now.tm_year || then.tm_yday != now.tm_yday)
-        append(text, "%d-%02d-%02d ", then.tm_year + 1900, then.tm_mon + 1, then.tm_mday);
-    append(text, "%02d:%02d", then.tm_hour, then.tm_min);
+        append(v->summary, "%d-%02d-%02d ", then.tm_year + 1900, then.tm_mon + 1,
+               then.tm_mday);
+    append(v->summary, "%02d:%02d", then.tm_hour, then.tm_min);
+    v->time_end = strlen(v->summary);
 }
 
 /* ---- balances ---- */
@@ -178,11 +182,11 @@ struct phone_verdict phone_verdict_of(const struct phone_facts *facts, uint64_t 
         (facts->locked_ms == 0 || has_no_fraud_cap)) {
         v.state = refusal_cause_name(CAUSE_LOCKED);
         append(v.summary, "Locked by %s since ", facts->manual_lock.by);
-        append_time(v.summary, facts->manual_lock.at_ms, now_ms);
+        append_time(&v, facts->manual_lock.at_ms, now_ms);
     } else if (facts->locked_ms != 0) {
         v.state = refusal_cause_name(CAUSE_LOCKED);
         append(v.summary, "Locked since ");
-        append_time(v.summary, facts->locked_ms, now_ms);
+        append_time(&v, facts->locked_ms, now_ms);
         append(v.summary, " for toll fraud");
         if (has_no_fraud_cap)
             append(
@@ -202,7 +206,7 @@ struct phone_verdict phone_verdict_of(const struct phone_facts *facts, uint64_t 
                b != NULL && b->amount > 0 ? b->amount : 0);
     } else if (facts->refusals > 0) {
         append(v.summary, "Last refused at ");
-        append_time(v.summary, facts->refusal[0].time_ms, now_ms);
+        append_time(&v, facts->refusal[0].time_ms, now_ms);
     } else if (facts->terms.at_ms == 0 && facts->balances + facts->calls == 0) {
         if (phone_is_unknown(facts))
             v.state = "unknown";

@@ -14,7 +14,10 @@ struct phone_verdict {
     /* The name of the cause that stops the phone, or else "ok", or "unknown" if there are
      * no facts. */
     const char *state;
-    char summary[PHONE_SENTENCE_SIZE];  /* with times in the local time zone */
+    char summary[PHONE_SENTENCE_SIZE]; /* with times in the local time zone */
+    /* The time that the summary names, or 0, and the offsets between which it does. */
+    uint64_t time_ms;
+    size_t time_start, time_end;
     const struct phone_balance *top_up; /* the balance that a top-up is for, or NULL */
 };
 

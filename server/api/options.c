@@ -66,10 +66,10 @@ static const char *add_typed(json_t *call, const char *name, json_t *value)
         typed = api_options_parse_flag(text);
         if (typed == NULL)
             return "\"all\", \"distinct\" and \"exhausted\": expected true or false";
-    } else if (strcmp(name, "sum") == 0 || strcmp(name, "changes") == 0 ||
-               strcmp(name, "force") == 0 || strcmp(name, "fold") == 0 ||
-               strcmp(name, "previous") == 0 || strcmp(name, "with_id") == 0 ||
-               strcmp(name, "finish") == 0) {
+    } else if (strcmp(name, "sum") == 0 || strcmp(name, "check_outs") == 0 ||
+               strcmp(name, "changes") == 0 || strcmp(name, "force") == 0 ||
+               strcmp(name, "fold") == 0 || strcmp(name, "previous") == 0 ||
+               strcmp(name, "with_id") == 0 || strcmp(name, "finish") == 0) {
         typed = api_options_parse_flag(text);
     } else if (strcmp(name, "names") == 0 && json_is_string(value)) {
         typed = split_names(text);

@@ -29,8 +29,9 @@ struct page {
 
 static bool is_routine(const struct event *event)
 {
-    return event->change == EVENT_COUNT || event->change == EVENT_WITHDRAW ||
-           event->change == EVENT_ACQUIRE || event->change == EVENT_RELEASE;
+    return (event->change == EVENT_COUNT && !phone_change_is_fraud_lock(event)) ||
+           event->change == EVENT_WITHDRAW || event->change == EVENT_ACQUIRE ||
+           event->change == EVENT_RELEASE;
 }
 
 static bool contains(struct msg_text text, const char *part)
@@ -101,6 +102,9 @@ static bool add_event(void *arg, const struct event *event)
     }
     if (phone_change_applies(event))
         return json_array_insert_new(page->list, 0, phone_change_json(event)) == 0;
+    if (phone_change_is_fraud_lock(event))
+        return json_array_insert_new(page->list, 0,
+                                     phone_change_fraud_lock_json(event)) == 0;
     return note_runs_expand(&page->runs, event, page->list);
 }
 

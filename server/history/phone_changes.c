@@ -93,3 +93,22 @@ json_t *phone_change_json(const struct event *event)
     json_decref(json);
     return NULL;
 }
+
+bool phone_change_is_fraud_lock(const struct event *event)
+{
+    return event->kind == EVENT_QUOTA && event->change == EVENT_COUNT &&
+           event->name.len == strlen(PHONE_LOCK_QUOTA) &&
+           memcmp(event->name.bytes, PHONE_LOCK_QUOTA, event->name.len) == 0 &&
+           event->period == event_period_for(PHONE_LOCK_DURATION) && event->amount > 0 &&
+           phone_lock_applies(event->of);
+}
+
+json_t *phone_change_fraud_lock_json(const struct event *event)
+{
+    json_t *json = event_json(event);
+
+    if (json_object_set_new(json, "fraud_lock", json_true()) == 0)
+        return json;
+    json_decref(json);
+    return NULL;
+}

@@ -5,6 +5,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "replica/history/check_out_sums.h"
 #include "replica/history/reader/report_query.h"
 #include "replica/output/json_get.h"
 #include "replica/output/json_text.h"
@@ -61,12 +62,14 @@ json_t *history_report_calendar(struct history_context *c, uint64_t since_ms)
                              : NULL;
 }
 
-static json_t *rows_json(const struct report *report)
+static json_t *rows_json(const struct report *report,
+                         const struct check_out_sums *check_outs)
 {
     json_t *rows = json_array();
 
     for (const struct report_row *row = report->rows; row != NULL; row = row->hh.next)
-        if (json_array_append_new(rows, report_row_json(report, row)) != 0) {
+        if (json_array_append_new(
+                rows, check_out_sums_row_json(check_outs, report, row)) != 0) {
             json_decref(rows);
             return NULL;
         }
@@ -80,15 +83,18 @@ static uint64_t oldest_slot_ms(void *arg)
     return json_get_unsigned(c->node, "oldest_slot_ms");
 }
 
-static json_t *compute(struct history_context *c, struct report_result *result)
+static json_t *compute(struct history_context *c, struct report_result *result,
+                       struct check_out_sums *check_outs)
 {
-    const struct report_options options = {.selection = history_context_selection(c),
-                                           .by = c->query.by,
-                                           .grouping =
-                                               c->query.sum ? REPORT_SUM : REPORT_BY_KEY,
-                                           .period = c->query.period,
-                                           .max_rows = ROWS_MAX,
-                                           .oldest_slot_ms = oldest_slot_ms};
+    const struct report_options options = {
+        .selection = history_context_selection(c),
+        .by = c->query.by,
+        .grouping = c->query.sum ? REPORT_SUM : REPORT_BY_KEY,
+        .period = c->query.period,
+        .max_rows = ROWS_MAX,
+        .oldest_slot_ms = oldest_slot_ms,
+        .itemize = c->query.check_outs ? check_out_sums_add : NULL,
+        .itemize_arg = check_outs};
     const struct history_node node = history_context_node(c);
     const enum err err = report_query_run(&options, &node, result);
     json_t *response;
@@ -103,7 +109,8 @@ static json_t *compute(struct history_context *c, struct report_result *result)
         c, history_context_since_ms(c, &result->completeness.log));
     if (response == NULL)
         return NULL;
-    if (json_object_set_new(response, "rows", rows_json(&result->report)) == 0)
+    if (json_object_set_new(response, "rows", rows_json(&result->report, check_outs)) ==
+        0)
         return history_context_finish(c, &result->completeness, response);
     json_decref(response);
     return history_context_read_failed(c, ERR_MEMORY);
@@ -113,6 +120,7 @@ json_t *history_report_response(struct history_context *c)
 {
     const struct history_query *query = &c->query;
     struct report_result result = {0};
+    struct check_out_sums check_outs = check_out_sums_begin(query->by, query->sum);
     json_t *response;
 
     /* A range that is too long is refused before the scan. */
@@ -123,7 +131,8 @@ json_t *history_report_response(struct history_context *c)
             return NULL;
         json_decref(intervals);
     }
-    response = compute(c, &result);
+    response = compute(c, &result, &check_outs);
+    check_out_sums_clear(&check_outs);
     report_result_clear(&result);
     return response;
 }
