@@ -25,10 +25,13 @@ def desk_tokens():
 
 
 class HotelConsoleTest(SupervisorTest):
+    tokens = ""  # further sections of tally.conf
+
     def setUp(self):
         super(SupervisorTest, self).setUp()
         self.port, self.tls, self.responses = free_port(), None, []
-        self.server = self.node(workers=1, node="country = 49", scripts=api_settings(self.port, TOKENS + desk_tokens()))
+        self.server = self.node(workers=1, node="country = 49",
+                                scripts=api_settings(self.port, TOKENS + desk_tokens() + self.tokens))
         self.clock = ShiftedClock(self.server, MONDAY + 9 * HOUR)
         self.server.start()
         wait_serving(self.port)

@@ -1,5 +1,5 @@
 // The Activity page: the changes in the node's log, newest first.
-import {phoneChangeRow, phoneChangeText} from "./activity_phones.js";
+import {FRAUD_LOCK_TEXT, fraudLockRow, phoneChangeRow, phoneChangeText} from "./activity_phones.js";
 import {eventRow} from "./activity_rows.js";
 import {ApiError, HISTORY_TIMEOUT_MS, may, request} from "./api.js";
 import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
@@ -106,6 +106,7 @@ function appendPage(page) {
     shown.last = page.last;
     $("ul", section).append(...page.events.map((/** @type {LogEvent} */ event) => event.run
         ? runRow(event, shown.query)
+        : event.fraud_lock ? fraudLockRow(event)
         : event.phone_change ? phoneChangeRow(event, shown.events) : eventRow(event, undone.has(event))));
     more.hidden = !page.more;
     $("#activity-download").disabled = count === 0;
@@ -159,7 +160,8 @@ onClick($("#activity-download"), async () => {
         ...[event.node, event.kind, event.op, event.name, event.of, event.period]
             .map(text => spreadsheetCell(text || "")),
         event.amount || "",
-        spreadsheetCell(event.phone_change ? phoneChangeText(event.phone_change) : event.text || "")].join("\t"));
+        spreadsheetCell(event.fraud_lock ? FRAUD_LOCK_TEXT
+            : event.phone_change ? phoneChangeText(event.phone_change) : event.text || "")].join("\t"));
 
     downloadForSpreadsheet("activity", ["time\tnode\tkind\top\tname\tof\tperiod\tamount\ttext", ...lines]);
     notify(`Downloaded the ${plural(lines.length, "row")} shown.`);

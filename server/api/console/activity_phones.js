@@ -14,6 +14,8 @@ import {UNITS} from "./quota_totals.js";
 const ACTIONS = {"lock": "Locked", "unlock": "Unlocked", "unlock-fraud": "Fraud lock lifted",
                  "check-out": "Checked out", "undo-check-out": "Check-out undone"};
 
+export const FRAUD_LOCK_TEXT = "Locked for toll fraud";
+
 /** @param {PhoneChange} change */
 const actionText = ({action, quota, max}) => action === "allowance" ? `Allowance set to ${allowanceText(max, quota)}`
     : action === "default-allowance" ? `Allowance of ${UNITS[quota]}s set to the default` : ACTIONS[action] || action;
@@ -37,18 +39,23 @@ function undoButton({of, phone_change: {n}}) {
     return button;
 }
 
+/** @param {LogEvent} event @param {(Node | string)[]} change @param {Node | string} action */
+const phoneRow = ({time_ms: timeMs, node, of}, change, action) => element("li", {}, element(
+    "div", {className: "event"},
+    element("small", {}, formatTime(timeMs, "medium")),
+    element("p", {}, element("bdi", {className: "key"}, phoneLink(of)),
+            element("small", {}, node ? `phone, on ${node}` : "phone")),
+    element("p", {className: "change"}, ...change)), element("span", {className: "actions"}, action));
+
+/** @param {LogEvent} event */
+export const fraudLockRow = event => phoneRow(event, [FRAUD_LOCK_TEXT], "");
+
 /** @param {LogEvent} event @param {LogEvent[]} listed All events on the page, newest first. */
 export function phoneChangeRow(event, listed) {
-    const {time_ms: timeMs, node, name, of, phone_change: change} = event;
+    const {name, of, phone_change: change} = event;
     const offersUndo = change.action === "check-out" && may("correct", change.quota) && may("write", change.quota) &&
         event === listed.find(each => each.phone_change && each.name === name && each.of === of);
 
-    return element("li", {}, element(
-        "div", {className: "event"},
-        element("small", {}, formatTime(timeMs, "medium")),
-        element("p", {}, element("bdi", {className: "key"}, phoneLink(of)),
-                element("small", {}, node ? `phone, on ${node}` : "phone")),
-        element("p", {className: "change"}, actionText(change), " ",
-                element("small", {}, "by ", element("bdi", {}, change.by)))),
-        element("span", {className: "actions"}, offersUndo ? undoButton(event) : ""));
+    return phoneRow(event, [actionText(change), " ", element("small", {}, "by ", element("bdi", {}, change.by))],
+                    offersUndo ? undoButton(event) : "");
 }

@@ -12,7 +12,7 @@ import {isCheckOut, isInEffect, isReset, isReversal, isUndoneInLog, notifyAlread
  * @typedef {{changes: number, deletions: number, last_ms: number, before: string}} Run
  * @typedef {{time_ms: number, node?: string, kind: string, op: string, name: string, of?: string, period?: string,
  *            amount?: number, text?: string, ends_ms?: number, id: string,
- *            previous?: import("./restore.js").Previous, run?: Run,
+ *            previous?: import("./restore.js").Previous, run?: Run, fraud_lock?: boolean,
  *            phone_change?: import("./activity_phones.js").PhoneChange}} LogEvent
  */
 

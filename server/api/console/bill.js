@@ -1,86 +1,84 @@
-// The bill of a quota: what each phone or caller used in a calendar month. The URL holds what is shown, as in
-// #bill?name=outbound&month=2026-11.
+// The Bill page. The URL holds what is shown: #bill?month=2026-11 has each phone's minutes to bill, and
+// #bill?name=outbound&month=2026-11 has the report of one quota.
 import {HISTORY_TIMEOUT_MS, mayHistory, request} from "./api.js";
-import {NO_CREDIT, gapsText, isMonth, monthBefore, monthOptions, monthText,
-        rowsOfOnePeriod} from "./billing.js";
-import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
-import {$, element, phoneLink, refresh, setOptions, setText, urlOptions, viewUrl} from "./dom.js";
-
-/** @typedef {{amount: number, corrections: number, credit_added: number, credit_removed: number}} Sums */
-
-const ROWS_SHOWN = 1000; // The download has them all.
-/** @type {(keyof Sums)[]} */
-const COLUMNS = ["amount", "corrections", "credit_added", "credit_removed"];
+import {showMinutesToBill} from "./bill_minutes.js";
+import {showReport} from "./bill_report.js";
+import {clearTable} from "./bill_table.js";
+import {isMonth, monthBefore, monthOptions} from "./billing.js";
+import {$, refresh, setOptions, setText, urlOptions, viewUrl} from "./dom.js";
+import {MINUTES_QUOTA} from "./quota_totals.js";
 
 const section = $("#bill-view"), form = $("form", section), periodField = $("#bill-period");
 
-/** @param {string} name @param {string} month @param {AbortSignal} signal */
-async function showControls(name, month, signal) {
-    form.elements.name.value = name;
+/** @param {string} month @param {string | null} name The quota of a report, or null for the minutes to bill. */
+function showControls(month, name) {
+    const field = form.elements.name, [toBill, byQuota] = $("#bill-kinds").children;
+
+    Object.assign(field, {value: name || "", hidden: name === null, disabled: name === null});
+    $("button", form).hidden = name === null;
+    if (name === null) // The reports must be within reach even if the bill fails.
+        $("#bill-kinds").hidden = false;
     setOptions(form.elements.month, monthOptions(month), month);
-    $("#bill").hidden = $("#bill-download").disabled = true;
-    setText($("#bill-gaps"), "");
-    setText($(".summary", section), name ? "Reading the log…" : "Enter the name of the quota, and choose a month.");
-    const {quotas} = await request("GET", "usage", {}, undefined, {signal});
-    $("#bill-names").replaceChildren(...quotas.map((/** @type {{name: string}} */ quota) => quota.name)
-        .filter(mayHistory).sort().map((/** @type {string} */ each) => new Option(each)));
+    Object.assign(toBill, {href: viewUrl("bill", {month}), ariaCurrent: name === null ? "true" : null});
+    Object.assign(byQuota, {href: viewUrl("bill", {name: name || MINUTES_QUOTA, month}),
+                            ariaCurrent: name === null ? null : "true"});
+    clearTable(name === "" ? "Enter the name of the quota, and choose a month." : "Reading the log…");
 }
 
-/** @param {Node | string} title @param {(member: keyof Sums) => number} valueOf */
-const tableRow = (title, valueOf) => element(
-    "tr", {}, element("th", {scope: "row"}, element("bdi", {}, title)),
-    ...COLUMNS.map(member => element("td", {}, valueOf(member)
-        .toLocaleString([], {signDisplay: member === "corrections" ? "exceptZero" : "auto"}))));
+/** Returns the quotas that the node knows, and of which the token may see the history. @param {AbortSignal} signal */
+async function fetchNames(signal) {
+    /** @type {{quotas: {name: string}[]}} */
+    const {quotas} = await request("GET", "usage", {}, undefined, {signal});
+    const names = [...new Set(quotas.map(quota => quota.name))].filter(mayHistory).sort();
 
-/**
- * @param {import("./history_series.js").Report} report
- * @param {string} name @param {string} month @param {string} period
- */
-function showBill(report, name, month, period) {
-    const rows = rowsOfOnePeriod(report.rows, period, periodField).map(row => ({...NO_CREDIT, ...row}));
-    const sum = (/** @type {keyof Sums} */ member) => rows.reduce((total, row) => total + row[member], 0);
-    const isOngoing = report.until_ms < report.intervals[report.intervals.length - 1];
-    const remark = [report.incomplete && "incomplete", isOngoing && "so far"].filter(Boolean).join(", ");
+    $("#bill-names").replaceChildren(...names.map(each => new Option(each)));
+    return names;
+}
 
-    setText($("#bill-gaps"), gapsText(report, "bill"));
-    setText($("#bill h3"), `${name}, ${monthText(month)}${remark && ` (${remark})`}`);
-    $("tbody", section).replaceChildren(...rows.slice(0, ROWS_SHOWN)
-        .map(row => tableRow(row.of ? phoneLink(row.of, {name, month, period: row.period}) : name,
-                             member => row[member])));
-    $("tfoot", section).replaceChildren(tableRow("Total", sum));
-    $("#bill").hidden = $("#bill-download").disabled = rows.length === 0;
-    setText($(".summary", section), [
-        rows.length === 0 ? `The log has no usage of ${name} in ${monthText(month)}.`
-            : "Top-ups, refunds and resets of usage add credit. Corrections are credit removed less credit added.",
-        rows.length > ROWS_SHOWN && `The first ${ROWS_SHOWN.toLocaleString()} of ${rows.length.toLocaleString()} ` +
-            "rows are shown. The total and the download include them all.",
-        `Months are in ${report.time_zone}.`].filter(Boolean).join(" "));
-    $("#bill-download").onclick = () => downloadForSpreadsheet(`${name}-${month}`, [
-        "start\tof\tperiod\tamount\tcorrections\tremark\tcredit_added\tcredit_removed",
-        ...rows.map(row => [...[row.start, row.of || "", row.period].map(spreadsheetCell), row.amount, row.corrections,
-                            spreadsheetCell(remark), row.credit_added, row.credit_removed].join("\t"))]);
+/** @param {string} path @param {import("./api.js").Query} query @param {AbortSignal} signal */
+async function readLog(path, query, signal) {
+    const response = await request("GET", path, query, undefined, {timeoutMs: HISTORY_TIMEOUT_MS, signal});
+
+    signal.throwIfAborted();
+    return response;
+}
+
+/** @param {string} name @param {string} month @param {AbortSignal} signal */
+async function loadReport(name, month, signal) {
+    showControls(month, name);
+    if (!name)
+        return;
+    if (!/^[\w.-]{1,64}$/.test(name) || !mayHistory(name))
+        throw new Error(`Your token may not see the history of ${name}.`);
+    showReport(await readLog(`reports/${name}`, {kind: "quota", by: "month", month, check_outs: true}, signal),
+               name, month, urlOptions().period || "");
+}
+
+/** @param {string} name "" if the URL names no quota. @param {string} month @param {AbortSignal} signal */
+async function loadChoice(name, month, signal) {
+    const mayBill = mayHistory(MINUTES_QUOTA);
+
+    showControls(month, name || (mayBill ? null : ""));
+    const names = await fetchNames(signal);
+    const bill = !name && mayBill && await readLog("bill", {month}, signal);
+    // The node forgets a quota whose totals have expired, but the log still has its calls.
+    const usesMinutes = names.includes(MINUTES_QUOTA) || (bill && bill.rows.length > 0);
+
+    $("#bill-kinds").hidden = !usesMinutes && !(mayBill && name === MINUTES_QUOTA);
+    if (bill && usesMinutes)
+        return showMinutesToBill(bill, month);
+    await loadReport(name || (names.length === 1 ? names[0] : ""), month, signal);
 }
 
 /** @param {AbortSignal} signal */
 export async function loadBill(signal) {
-    const {name = "", month: given = "", period = ""} = urlOptions();
-    const month = isMonth(given) ? given : monthBefore(1);
+    const {name = "", month = ""} = urlOptions();
 
-    try {
-        await showControls(name, month, signal);
-        if (!name)
-            return;
-        if (!/^[\w.-]{1,64}$/.test(name) || !mayHistory(name))
-            throw new Error(`Your token may not see the history of ${name}.`);
-        const report = await request("GET", `reports/${name}`, {kind: "quota", by: "month", month}, undefined,
-                                     {timeoutMs: HISTORY_TIMEOUT_MS, signal});
-        signal.throwIfAborted();
-        showBill(report, name, month, period);
-    } catch (error) {
+    await loadChoice(name, isMonth(month) ? month : monthBefore(1), signal).catch(error => {
         if (!signal.aborted)
             setText($(".summary", section), "");
         throw error;
-    }
+    });
 }
 
 /** @param {Event} event */

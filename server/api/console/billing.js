@@ -4,8 +4,6 @@ import {periodText, setOptions} from "./dom.js";
 import {gapTexts, warningsOf} from "./history_series.js";
 
 const MONTHS_OFFERED = 25;
-/** The node omits these sums from a row without corrections. */
-export const NO_CREDIT = {credit_added: 0, credit_removed: 0};
 
 /** Returns a month such as 2026-11, in the browser's time zone. @param {number} monthsAgo */
 export function monthBefore(monthsAgo) {

@@ -2,7 +2,7 @@
 import {HISTORY_TIMEOUT_MS, may, newIdempotencyKey, problemType, request} from "./api.js";
 import {$, confirmAction, element, formatTime, notifyWritten, offerUndo, plural, setText, urlOptions,
         viewUrl} from "./dom.js";
-import {revealBill} from "./statement.js";
+import {revealLastStay} from "./last_stay.js";
 import {amountFormat, fetchStay, staySheet} from "./stay_sheet.js";
 
 /**
@@ -84,7 +84,7 @@ function showPreview(details, preview) {
 function selectStay(of, stay, name) {
     if (!location.hash.startsWith("#phone?") || urlOptions().of !== of)
         return;
-    revealBill(stay);
+    revealLastStay(stay);
     location.replace(viewUrl("phone", {of, name, stay}));
 }
 

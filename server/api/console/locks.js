@@ -8,7 +8,7 @@ import {LOCK_QUOTA} from "./quota_totals.js";
 
 const LOCKS_SHOWN = 20;
 const NOTICE_REUSE_MS = 30000;
-const MANUAL_LOCK_NOTE = "TALLY_lock";
+export const MANUAL_LOCK_NOTE = "TALLY_lock";
 export const UNLOCK_ADVICE = "Someone else may be calling on this phone's account. First change its password and " +
     "remove its call forwards, or those calls will resume.";
 
@@ -57,6 +57,12 @@ export const mayManualLock = right => may(right, LOCK_QUOTA) || may(right, MANUA
 export const liftableLocks = ({lock, manual_lock: manual}) => [
     lock && may("write", LOCK_QUOTA) && {kind: "fraud", since_ms: lock.since_ms},
     manual && mayManualLock("write") && {kind: "manual", since_ms: manual.since_ms}].filter(Boolean);
+
+/** Says what ends a phone's fraud lock, and who can do that. @param {Phone} phone */
+export const fraudLockAdvice = ({lock}) => !lock ? ""
+    : "A fraud lock does not expire, and a top-up does not lift it. " + (may("write", LOCK_QUOTA)
+        ? "Change the phone's password and remove its call forwards, and then click Unlock."
+        : `Ask your administrator to unlock the phone, or a supervisor who has the right write on ${LOCK_QUOTA}.`);
 
 /** @param {Phone} phone */
 export function confirmLock({phone}) {

@@ -9,12 +9,14 @@ import {loadNotes, loadSwitches} from "./notes.js";
 import {loadOverview, showStatus} from "./overview.js";
 import {loadPhone} from "./phone.js";
 import {loadPhones} from "./phone_list.js";
+import {hideIrrelevant} from "./relevance.js";
 import {POLL_MS, watchStatus} from "./status.js";
 import {loadLimits, loadQuotas} from "./usage.js";
 import {loadVoteResults} from "./vote_results.js";
 import {loadVotes} from "./votes.js";
 
 const SCAN_MS = 10000; // interval for the views that make the node scan a table
+const TABS_PER_ROW = 5; // on a narrow screen
 const SCAN_PAUSE = 20; // After a slow scan, the pause is this many times as long as the scan.
 
 /**
@@ -105,7 +107,8 @@ async function signIn(secret) {
         throw new Error("A token has no spaces or accents. Copy it again, without the text around it.");
     session.secret = secret;
     session.token = await request("GET", "token");
-    const {node} = await request("GET", "status");
+    const {node, nodes} = await request("GET", "status");
+    await hideIrrelevant(Boolean(nodes));
     sessionStorage.setItem("token", secret);
     $("#secret").value = "";
     $("#identity").textContent = `${session.token.name} at ${node}`;
@@ -113,6 +116,8 @@ async function signIn(secret) {
         button.toggleAttribute("hidden", session.token.write.length === 0);
     for (const each of document.querySelectorAll(".needs-history"))
         each.toggleAttribute("hidden", session.token.history.length === 0 || session.token.read.length === 0);
+    const tabs = document.querySelectorAll("header nav a:not([hidden], .irrelevant)").length;
+    $("header nav").style.setProperty("--tabs", Math.min(tabs, TABS_PER_ROW));
     $("#console").classList.toggle("corrects", session.token.correct.length > 0);
     $("#sign-in").hidden = true;
     $("#console").hidden = false;

@@ -157,6 +157,9 @@ export async function loadNotes(signal, isPoll) {
 }
 
 /** @param {Note} note */
+export const isSwitch = note => !note.of && ["on", "off"].includes(note.value);
+
+/** @param {Note} note */
 function switchRow(note) {
     const isOn = note.value === "on", value = isOn ? "off" : "on";
     const button = element("button", {disabled: !may("write", note.name), ariaLabel: note.name}, isOn ? "On" : "Off");
@@ -186,7 +189,7 @@ function switchRow(note) {
 export async function loadSwitches(signal) {
     // The note without a key is the first of its name.
     const notes = await listAll("notes", {distinct: true}, signal);
-    const switches = notes.filter(note => !note.of && ["on", "off"].includes(note.value));
+    const switches = notes.filter(isSwitch);
 
     if (!$("#new-switch").open)
         suggestNames(notes.map(note => note.name));

@@ -6,8 +6,9 @@ import {confirmCheckOut, confirmUndoCheckOut, finishCheckOut} from "./check_out.
 import {openCredit, openTopUp} from "./corrections.js";
 import {$, element, formatTime, historyLink, onClick, periodText, refresh, renderRows, rowButton, setText,
         urlOptions} from "./dom.js";
-import {confirmLock, confirmUnlock, liftableLocks, mayManualLock} from "./locks.js";
+import {confirmLock, confirmUnlock, fraudLockAdvice, liftableLocks, mayManualLock} from "./locks.js";
 import {openNewKey} from "./new_key.js";
+import {verdictText} from "./phone_search.js";
 import {LOCK_QUOTA, PREPAID_QUOTA} from "./quota_totals.js";
 import {loadStatement} from "./statement.js";
 
@@ -17,12 +18,13 @@ import {loadStatement} from "./statement.js";
  * @typedef {{name: string, since_ms: number, channel: string | null}} Call
  * @typedef {{time_ms: number, cause: string, name: string, message: string, entry: string | null,
  *            number: string | null}} Refusal
- * @typedef {{phone: string, state: string, summary: string, lock: {name: string, since_ms: number} | null,
+ * @typedef {{phone: string, state: string, lock: {name: string, since_ms: number} | null,
  *            balances: Balance[], calls: Call[], refusals: Refusal[], refusals_since_ms: number, node: string,
  *            top_up: {name: string, period: string} | null, manual_lock: {since_ms: number, by: string} | null,
  *            allowances: import("./allowances.js").Allowance[], terms: import("./allowances.js").Terms | null,
  *            notices: {about: string, in_force: false | null, message: string}[],
- *            stay: import("./check_out.js").OpenStay}} Phone Phone in openapi.json.
+ *            stay: import("./check_out.js").OpenStay} &
+ *           import("./phone_search.js").Verdict} Phone Phone in openapi.json.
  */
 
 const NO_PHONE = "no-phone"; // The key of the calls that no phone pays for.
@@ -49,10 +51,12 @@ function leftText(balance) {
     return amount < 0 ? `${left.toLocaleString()} left` : `${amount.toLocaleString()} of ${max.toLocaleString()} used`;
 }
 
-/** @param {Balance & {of: string, hasButton: boolean}} balance */
+/** @param {Balance & {of: string, hasButton: boolean, hasLocked: boolean}} balance */
 function balanceRow(balance) {
     const {name, of, period, amount, max, left, ends_ms: endsMs} = balance, quota = quotaOf(of, balance);
-    const end = endsMs ? `, ${period.startsWith("for=") ? "falls" : "resets"} ${formatTime(endsMs)}` : "";
+    // The fraud cap's total does fall, but the lock that it has caused stays.
+    const end = balance.hasLocked ? ". The lock stays until it is lifted"
+        : endsMs ? `, ${period.startsWith("for=") ? "falls" : "resets"} ${formatTime(endsMs)}` : "";
 
     return element("li", {}, element(
         "div", {className: left !== null && left <= 0 ? "danger" : ""},
@@ -61,18 +65,19 @@ function balanceRow(balance) {
                 element("span", {}, leftText(balance))),
         max ? element("progress", {max, value: amount, ariaHidden: "true"}) : "",
         element("small", {}, isCredit(balance) ? "Prepaid credit" : `Counted ${periodText(period)}${end}`)),
-    balance.hasButton ? rowButton("Top up", quota, () => openTopUp(quota), periodText(period)) : "");
+    balance.hasButton && !balance.hasLocked
+        ? rowButton("Top up", quota, () => openTopUp(quota), periodText(period)) : "");
 }
 
 /** @param {Call} call */
 const callRow = ({name, since_ms: sinceMs, channel}) => element("li", {}, element(
-    "div", {}, element("p", {}, `Since ${formatTime(sinceMs, "medium")}`),
+    "div", {}, element("p", {}, `Since ${formatTime(sinceMs)}`),
     element("small", {}, element("bdi", {}, [name, channel].filter(Boolean).join(", ")))));
 
 /** @param {Refusal} refusal */
 const refusalRow = ({time_ms: timeMs, message, entry, number}) => element("li", {}, element(
     "div", {}, element("p", {}, message),
-    element("small", {}, formatTime(timeMs, "medium"), ...number ? [", dialed ", element("bdi", {}, number)] : [],
+    element("small", {}, formatTime(timeMs), ...number ? [", dialed ", element("bdi", {}, number)] : [],
             ...entry ? [", matched the entry ", element("bdi", {}, entry)] : [])));
 
 /**
@@ -145,13 +150,15 @@ function showPhone(phone) {
 
     setText($("h2", section), of);
     $("#phone-verdict").dataset.verdict = state === "unknown" ? "" : state === "ok" ? "ok" : "not ok";
-    setText($("#phone-summary"), phone.summary);
+    setText($("#phone-summary"), verdictText(phone));
+    setText($("#phone-lock-advice"), fraudLockAdvice(phone));
     setText($("#phone-hint"), verdictHint(phone));
     setText($("#phone-notices"), phone.notices.map(notice => sentence(notice.message)).join("\n"));
     showActions(phone);
     showRules(phone);
     renderRows($("#phone-balances"), balances.map(each =>
-        ({...each, of, hasButton: balances.length > 1 && may("correct", each.name)})), balanceRow);
+        ({...each, of, hasButton: balances.length > 1 && may("correct", each.name),
+          hasLocked: Boolean(phone.lock) && each.name === LOCK_QUOTA})), balanceRow);
     setText($("#phone-balances > .hint"), balances.length > 0 ? "" : "None in the quotas that you may see.");
     renderRows($("#phone-calls"), calls, callRow);
     setText($("#phone-calls > .hint"), calls.length > 0 ? "" : "None in the limits and caps that you may see.");

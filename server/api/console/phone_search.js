@@ -1,23 +1,32 @@
 // The first page's search for a phone or caller.
 import {request} from "./api.js";
-import {$, element, phoneLink, renderRows, setText, viewUrl} from "./dom.js";
+import {$, element, formatTime, phoneLink, renderRows, setText, viewUrl} from "./dom.js";
 import {TYPING_MS, callerOf, searchTerms} from "./search.js";
 
-/** @typedef {{phone: string, state: string, summary: string}} Match */
+/**
+ * @typedef {{summary: string, summary_parts?: {before: string, time_ms: number, after: string}}} Verdict
+ * @typedef {Verdict & {phone: string, state: string}} Match
+ */
 /** @typedef {{matches: Match[], hint: string, target?: Match}} Found Enter opens `target`. */
 
 const form = $("#phone-search"), input = $("input", form), results = $("#phone-results");
-const collator = new Intl.Collator([], {numeric: true});
 let timer = 0;
 
+/** Returns the node's verdict, with its time in the format of the page's other times. @param {Verdict} verdict */
+export const verdictText = ({summary, summary_parts: parts}) =>
+    parts ? parts.before + formatTime(parts.time_ms) + parts.after : summary;
+
 /** @param {Match} match */
-export const phoneRow = ({phone, state, summary}) => element("li", {}, element(
+export const phoneRow = ({phone, state, ...verdict}) => element("li", {}, element(
     "div", {className: state === "ok" || state === "unknown" ? "" : "danger"},
     element("p", {className: "usage"}, element("bdi", {className: "key"}, phoneLink(phone)),
-            element("span", {}, summary))));
+            element("span", {}, verdictText(verdict)))));
 
-/** Puts 101 before 1001. @param {Match[]} matches */
-export const sortPhones = matches => [...matches].sort((a, b) => collator.compare(a.phone, b.phone));
+/** Puts 101 before 1001. */
+export const comparePhones = new Intl.Collator([], {numeric: true}).compare;
+
+/** @param {Match[]} matches */
+export const sortPhones = matches => [...matches].sort((a, b) => comparePhones(a.phone, b.phone));
 
 /** Returns the match that is the text in any spelling. @param {string} text @param {Match[]} matches */
 async function findTyped(text, matches) {

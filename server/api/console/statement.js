@@ -3,9 +3,10 @@
 import {HISTORY_TIMEOUT_MS, mayHistory, request} from "./api.js";
 import {isMonth, monthBefore, monthOptions} from "./billing.js";
 import {$, element, refresh, setOptions, showError, urlOptions, viewUrl} from "./dom.js";
+import {hideOutdatedStay, loadLastStay} from "./last_stay.js";
 import {LOCK_QUOTA, MINUTES_QUOTA, PREPAID_QUOTA, UNITS} from "./quota_totals.js";
 import {downloadStatement, fetchStatement, statementSheet, timeFormat} from "./statement_sheet.js";
-import {downloadStay, fetchStay, staySheet, staySummary} from "./stay_sheet.js";
+import {downloadStay, fetchStay, staySheet} from "./stay_sheet.js";
 
 /** @typedef {import("./statement_sheet.js").Choice} Choice @typedef {import("./phone.js").Phone} Phone */
 
@@ -13,14 +14,7 @@ const THIS_STAY = ["this", "This stay"];
 const STAY_ID_DIGITS = 13;
 
 const panel = $("#statement"), form = $("form", panel), fields = form.elements, sheet = $("#statement-sheet");
-const bill = $("#phone-bill");
 let loading = new AbortController();
-let stayToReveal = "";
-
-/** Scrolls a stay's amounts into view when they are next shown. @param {string} stay Its id. */
-export function revealBill(stay) {
-    stayToReveal = stay;
-}
 
 /** Returns "" if the token may see none of the quotas by which a phone is billed. @param {Phone} phone */
 const defaultQuota = ({stay}) => [stay.quota, MINUTES_QUOTA, PREPAID_QUOTA].find(mayHistory) || "";
@@ -72,21 +66,8 @@ function showControls(choice, names) {
 
 /** @param {string} text */
 function showPlaceholder(text) {
-    bill.hidden = true;
     $("#statement-print").disabled = $("#statement-download").disabled = true;
     sheet.replaceChildren(element("p", {className: "hint"}, text));
-}
-
-/**
- * Repeats the amounts of the latest check-out below the phone's buttons, because the statement is far down the page.
- * @param {import("./stay_sheet.js").StayStatements} statements @param {Phone} phone
- */
-function showBill(statements, phone) {
-    bill.hidden = false;
-    bill.replaceChildren(element("h3", {}, "Last stay"), ...staySummary(statements, phone));
-    if (statements.stay.id === stayToReveal)
-        bill.scrollIntoView({block: "nearest"});
-    stayToReveal = "";
 }
 
 /** @param {Phone} phone @param {Choice} choice @param {AbortSignal} signal */
@@ -97,10 +78,9 @@ async function showSheet(phone, choice, signal) {
     fields.period.hidden = true;
     sheet.replaceChildren(choice.stay ? staySheet(statement, phone)
         : statementSheet(statement, choice, phone, fields.period));
-    if (choice.stay && phone.stay.since_ms && statement.stay.until_ms === phone.stay.since_ms)
-        showBill(statement, phone);
     $("#statement-print").disabled = $("#statement-download").disabled = false;
     $("#statement-download").onclick = () => (choice.stay ? downloadStay : downloadStatement)(statement, choice);
+    await loadLastStay(phone, defaultQuota(phone), choice.stay ? statement : undefined, signal);
 }
 
 /**
@@ -159,6 +139,7 @@ export function loadStatement(phone) {
     loading.abort();
     const {signal} = loading = new AbortController();
 
+    hideOutdatedStay(phone);
     showPlaceholder("Reading the log…");
     showError(panel, "");
     showStatement(phone, signal).catch(error => {

@@ -1,9 +1,10 @@
 // Reads a phone's statement, and lays it out for the screen, for paper and for a spreadsheet.
 import {HISTORY_TIMEOUT_MS, request} from "./api.js";
-import {NO_CREDIT, gapsText, rowsOfOnePeriod} from "./billing.js";
+import {gapsText, rowsOfOnePeriod} from "./billing.js";
 import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
 import {element, plural} from "./dom.js";
 import {PREPAID_QUOTA, UNITS} from "./quota_totals.js";
+import {findCheckOuts} from "./undo.js";
 
 /**
  * @typedef {object} Choice A statement's subject, and its range: a month, some days, or a guest's stay.
@@ -72,7 +73,7 @@ const changeCells = ({type, text = "", corrections}) => [
     corrections < 0 ? -corrections : "", corrections > 0 ? corrections : ""];
 
 /** @param {Row[]} rows */
-const totalOf = rows => ({calls: 0, amount: 0, ...NO_CREDIT, ...rows.find(row => row.type === "total")});
+const totalOf = rows => ({calls: 0, amount: 0, ...rows.find(row => row.type === "total")});
 
 /**
  * Returns the quota's unit, or "" if it is unknown. The outbound rules count minutes, but a site's own route may
@@ -104,18 +105,34 @@ export function callsTable(caption, unit, rows, times) {
         [plural(total.calls, "call"), "", total.amount]);
 }
 
+/** @param {Row[]} changes @param {1 | -1} sign Selects the corrections to add up. */
+const sumOf = (changes, sign) => changes.reduce((sum, {corrections = 0}) => sum + Math.max(0, sign * corrections), 0);
+
 /**
- * Returns "" if there are no corrections.
+ * A check-out sets a total to 0, which is neither a payment nor a charge.
+ * @param {Row[]} changes @param {string} unit @param {Intl.DateTimeFormat} times
+ */
+function checkOutsTable(changes, unit, times) {
+    const signed = (/** @type {number} */ amount) => amount.toLocaleString([], {signDisplay: "exceptZero"});
+
+    return table("Check-outs", ["Time", "Reason", `Change in ${unit ? `${unit}s` : "amount"} used`],
+                 changes.map(({time_ms: timeMs, text, corrections}) =>
+                     [times.format(timeMs), element("bdi", {}, text), signed(corrections)]),
+                 ["", signed(sumOf(changes, 1) - sumOf(changes, -1))]);
+}
+
+/**
+ * Returns a table of the corrections and one of the check-outs, each only if there are any.
  * @param {string} caption @param {string} unit @param {Row[]} rows @param {Intl.DateTimeFormat} times
  */
-export function correctionsTable(caption, unit, rows, times) {
-    const changes = rows.filter(row => ["correction", "reset"].includes(row.type)), total = totalOf(rows);
-    const title = unitTitle(unit, "Credit");
+export function correctionTables(caption, unit, rows, times) {
+    const all = rows.filter(row => ["correction", "reset"].includes(row.type)), checkOuts = findCheckOuts(all);
+    const changes = all.filter(row => !checkOuts.has(row)), title = unitTitle(unit, "Credit");
 
-    return changes.length === 0 ? "" : table(
-        caption, ["Time", "Reason", `${title} added`, `${title} removed`],
-        changes.map(change => [times.format(change.time_ms), ...changeCells(change)]),
-        ["", total.credit_added, total.credit_removed]);
+    return [changes.length > 0 && table(caption, ["Time", "Reason", `${title} added`, `${title} removed`],
+                                        changes.map(change => [times.format(change.time_ms), ...changeCells(change)]),
+                                        ["", sumOf(changes, -1), sumOf(changes, 1)]),
+            checkOuts.size > 0 && checkOutsTable([...checkOuts], unit, times)].filter(Boolean);
 }
 
 /** @param {string} of @param {string} subject @param {Statement} statement @param {string} remark */
@@ -138,7 +155,7 @@ export function statementSheet(statement, {of, name, period}, phone, periodMenu)
         "div", {className: "sheet"}, sheetHeading(of, name, statement),
         element("p", {className: "banner"}, gapsText(statement, "statement")),
         callsTable("Calls", unit, rows, times) || element("p", {}, "The log has no calls in this range."),
-        correctionsTable("Payments and other corrections", unit, rows, times));
+        ...correctionTables("Payments and other corrections", unit, rows, times));
 }
 
 /** @param {Statement} statement @param {Choice} choice */

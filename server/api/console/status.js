@@ -1,6 +1,6 @@
 // Polls the node's status for as long as the console is visible, and shows in the header whether the page is live.
 import {request} from "./api.js";
-import {$, refresh, setText} from "./dom.js";
+import {$, formatTime, refresh, setText} from "./dom.js";
 
 /**
  * @typedef {{name: string, self: boolean, state: string, address?: string, behind?: number | null,
@@ -46,8 +46,8 @@ export function watchStatus(onStatus) {
         $("#console").classList.toggle("stale", status instanceof Error);
         if (status instanceof Error) {
             showBadge("not ok", "Offline");
-            setText($("#offline"), `${status.message} What you see is from ${heard.toLocaleString()} or earlier, ` +
-                                   "and may be out of date. Retrying…");
+            setText($("#offline"), `${status.message} What you see is from ${formatTime(heard.getTime(), "medium")} ` +
+                                   "or earlier, and may be out of date. Retrying…");
         } else {
             heard = new Date();
             showBadge(status.verdict, VERDICTS[status.verdict]);

@@ -4,7 +4,7 @@ import {mayHistory, sentence} from "./api.js";
 import {gapsText, rowsOfOnePeriod} from "./billing.js";
 import {element} from "./dom.js";
 import {MINUTES_QUOTA, PREPAID_QUOTA, inUnits} from "./quota_totals.js";
-import {callsTable, correctionsTable, downloadStatement, fetchStatement, sheetHeading, timeFormat,
+import {callsTable, correctionTables, downloadStatement, fetchStatement, sheetHeading, timeFormat,
         unitOf} from "./statement_sheet.js";
 
 /**
@@ -145,7 +145,8 @@ export function staySheet({stay, parts}, phone) {
             : element("p", {}, "The log has no calls in this stay."),
         ...parts.filter(part => !repeatsCredit(part, parts))
             .map(({name, rows}) => callsTable(captions(name)[0], unitOf(name, rows, phone), rows, times)),
-        ...parts.map(({name, rows}) => correctionsTable(captions(name)[1], unitOf(name, rows, phone), rows, times)));
+        ...parts.flatMap(({name, rows}) =>
+            correctionTables(captions(name)[1], unitOf(name, rows, phone), rows, times)));
 }
 
 /** Returns the rows with the check-out's own correction, which is logged after the stay. @param {Part} part */

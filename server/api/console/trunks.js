@@ -9,7 +9,10 @@ import {gapsIn} from "./history_series.js";
  *            isInterrupted?: boolean}} Trunk
  */
 
-const HOUR_MS = 3600000, DAY_HOURS = 24, TICKS = ["0:00", "6:00", "12:00", "18:00", "24:00"];
+const HOUR_MS = 3600000, DAY_HOURS = 24;
+const TICKS = [0, 6, 12, 18, DAY_HOURS]
+    .map(hour => new Date(hour * HOUR_MS).toLocaleTimeString([], {hour: "numeric", timeZone: "UTC"}));
+export const BOOKKEEPING_LIMITS = ["prepaid-calls", "minutes-calls"];
 
 /** @param {import("./today.js").LimitToday} limit @param {import("./history_series.js").Report} report */
 function hoursOf(limit, report) {
@@ -37,7 +40,7 @@ function hoursOf(limit, report) {
 export function isBookkeeping(name, {limits}) {
     const known = limits.find(limit => limit.name === name);
 
-    return known ? Boolean(known.internal) : ["prepaid-calls", "minutes-calls"].includes(name);
+    return known ? Boolean(known.internal) : BOOKKEEPING_LIMITS.includes(name);
 }
 
 /**

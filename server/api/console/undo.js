@@ -11,7 +11,7 @@ import {targetOf} from "./quota_totals.js";
  * @typedef {Pick<LogEvent, "id" | "kind" | "name" | "of" | "period" | "amount" | "ends_ms">} Correction
  */
 
-/** Returns the reason that marks a correction as the reversal of this one. @param {Correction} correction */
+/** Returns the reason that marks a correction as the reversal of this one. @param {{id: string}} correction */
 const undoReason = ({id}) => `undo of ${id.slice(0, 8)}`;
 
 /** @param {string} text A correction's token and reason. */
@@ -22,6 +22,25 @@ export const isReset = text => /: (reset|check-out|set to 0)$/.test(text);
 
 /** @param {string} text A correction's token and reason. */
 export const isCheckOut = text => text.endsWith(": check-out");
+
+/**
+ * Returns the corrections that check-outs have made, and the reversals of those.
+ * @template {{id: string, text?: string}} T
+ * @param {T[]} corrections Oldest first.
+ */
+export function findCheckOuts(corrections) {
+    const found = /** @type {Set<T>} */ (new Set()), reversals = new Set();
+
+    for (const each of corrections) {
+        const {text = ""} = each;
+
+        if (isCheckOut(text) || reversals.has(text.split(": ").at(-1))) {
+            found.add(each);
+            reversals.add(undoReason(each));
+        }
+    }
+    return found;
+}
 
 /** A quota's correction ends with its period. Undoing it later would change the next one. @param {Correction} each */
 export const isInEffect = each => (each.ends_ms || Infinity) > nodeTimeMs();

@@ -7,7 +7,7 @@ import {UNLOCK_ADVICE} from "./locks.js";
 import {openNewKey} from "./new_key.js";
 import {markQuotas} from "./quota_marks.js";
 import {confirmReset} from "./quota_reset.js";
-import {LOCK_QUOTA, PREPAID_QUOTA, UNITS, amountText} from "./quota_totals.js";
+import {LOCK_QUOTA, MINUTES_QUOTA, PREPAID_QUOTA, UNITS, amountText} from "./quota_totals.js";
 import {SearchView, searchTerms} from "./search.js";
 import {latestToday} from "./today.js";
 import {isBookkeeping} from "./trunks.js";
@@ -28,7 +28,7 @@ let knownQuotas = [];
 
 $("#top-up-new").onclick = () => openNewKey(quotas.select.value, quotas.input.value.trim(), knownQuotas);
 $("#open-bill").onclick = () =>
-    location.hash = viewUrl("bill", {name: quotas.select.value || (knownQuotas.length === 1 ? knownQuotas[0] : "")});
+    location.hash = viewUrl("bill", {name: quotas.select.value === MINUTES_QUOTA ? "" : quotas.select.value});
 
 /** @param {Quota & Marks} quota */
 export const quotaTitle = ({name, period, locked_ms: lockedMs}) =>

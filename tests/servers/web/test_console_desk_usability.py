@@ -57,7 +57,7 @@ class Desk(HotelConsoleTest):
         self.click("#phone-undo-check-out")
         self.confirm("")
         self.wait_text("#statement", "Not checked out yet")
-        self.assertEqual(self.texts("#phone-bill"), [])
+        self.wait_text("#phone-bill", "Show its statement")  # The first check-out is the latest again.
 
     def test_an_unknown_room_has_a_warning_before_and_after_its_check_out(self):
         self.visit("phone?of=2002")

@@ -36,17 +36,18 @@ class Numbers(SupervisorTest):
         self.visit("quotas")
         self.wait_keys("201")
         self.click("#open-bill")
+        self.click("#bill-kinds :last-child")
         self.wait("#bill tr", lambda texts: [text.split() for text in texts[1:]] == [
-            ["201", "30", "-5", "5", "0"], ["=202", "12", "0", "0", "0"], ["Total", "42", "-5", "5", "0"]])
+            ["=202", "12", "0", "0", "0"], ["201", "30", "-5", "5", "0"], ["Total", "42", "-5", "5", "0"]])
         self.assertEqual((self.texts("#bill h3"), self.texts("#bill-gaps")), (["minutes, April 2027"], []))
         self.check_both_layouts("bill")
         printed = self.server.ctl("--json", "report", "minutes", "--per", "month", "--by", "month", "--month",
                                   "2027-04", check=False)
         rows = [line.split("\t") for line in self.download("#bill-download").decode("utf-16").splitlines()[1:]]
-        self.assertEqual([(row[1].strip("\"'"), int(row[3]), int(row[4])) for row in rows],
-                         [(row["of"], row["amount"], row["corrections"])
-                          for row in map(json.loads, printed.stdout.splitlines())])
-        self.assertEqual(rows[1][1], '"\'=202"')
+        self.assertCountEqual([(row[1].strip("\"'"), int(row[3]), int(row[4])) for row in rows],
+                              [(row["of"], row["amount"], row["corrections"])
+                               for row in map(json.loads, printed.stdout.splitlines())])
+        self.assertEqual(rows[0][1], '"\'=202"')
         self.window.act('[name="month"] [value="2027-05"]', "click")
         self.wait_text("#bill h3", "May 2027 (so far)")
         self.window.act('[name="month"] [value="2027-03"]', "click")

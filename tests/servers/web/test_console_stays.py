@@ -201,7 +201,7 @@ class Stays(HotelConsoleTest):
         self.assertEqual(self.totals(), {})
         self.go("phone?of=302&month=2027-03")
         self.wait_text("#statement h3", "302, prepaid")
-        self.wait_rows("#statement th:last-child", "Seconds", "Seconds removed")
+        self.wait_rows("#statement th:last-child", "Seconds", "Seconds removed", "Change in seconds used")
 
         self.server.ctl("add", "minutes", "-30", "--of", "303", "--per", "none", "--reason", "paid")
         for period in "none", "month":
