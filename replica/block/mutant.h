@@ -366,6 +366,12 @@
     X(stay_outlast_month, "a late step corrects the next month's total")         \
     X(stay_outlast_receipts, "a step is repeated after its receipt has expired") \
     X(stay_begin_at_undone, "a stay begins at a check-out that was undone")      \
+    X(stay_begin_blocked, "a check-out begins although a member blocks a step")  \
+    X(level_await_report, "a write awaits a read level that the data proves")    \
+    X(level_assume_unknown, "an unknown read level counts as sufficient")        \
+    X(level_ignore_report, "stored data overrides a member's lower read level")  \
+    X(level_never_mark, "a count does not record the members' read level")       \
+    X(level_keep_mark, "that record outlasts the downgrade of a member")         \
     X(carry_again, "a merge's repeated item is carried again")                   \
     X(carry_overtake, "a merge's item is carried before its lost predecessor")   \
     X(stay_end_by_clock, "a stay ends before its start if the clock goes back")
@@ -390,6 +396,7 @@
     X(fetch_never_announce, "a node does not announce the history that it has gained") \
     X(fetch_keep_damaged, "a damaged file is not fetched again")                       \
     X(fetch_ignore_own_size, "fetched files may take all of keep-size")                \
+    X(fetch_expired, "a node fetches history that it has expired")                     \
     X(fetch_never_erase, "erase-history leaves fetched files")                         \
     X(fetch_erase_by_wall, "fetched files are erased by the wall clock")
 
