@@ -10,7 +10,7 @@
 #include "replica/dir/gap_list.h"
 #include "replica/peers/history_link.h"
 
-/* Fetched files take at most half of the free space above this. */
+/* Fetched files take at most half of a file system's free space above this. */
 #define BACKFILL_RESERVE_BYTES (UINT64_C(1) << 30)
 
 /* The node's streams, with their keys and ends. The log up to `lsn` is durable, and each block of
@@ -33,6 +33,9 @@ struct backfill_files {
     uint64_t (*free_space)(void *arg);
     /* Fills an empty list with the node's gaps from restores, joins and removals. */
     enum err (*read_gaps)(void *arg, struct gap_list *gaps);
+    /* Like free_space(), for the archive. Also reports whether that is on the directory's
+     * file system. Only a node with an archive needs it. */
+    uint64_t (*archive_space)(void *arg, bool *is_shared);
 };
 
 struct backfill_host {

@@ -181,13 +181,17 @@ static uint64_t size_limit(const struct backfill *b)
                : max_bytes - min_u64(max_bytes, b->view.retained_bytes);
 }
 
-/* The space that the files already take counts as free. */
-static uint64_t space_limit(const struct backfill *b)
+/* The space that fetched files already take on the file system counts as free. */
+static uint64_t share_of(uint64_t free_bytes, uint64_t taken_bytes)
 {
-    const uint64_t space =
-        min_u64(b->host.files.free_space(b->host.files.arg), INT64_MAX) + b->store.bytes;
+    const uint64_t space = min_u64(free_bytes, INT64_MAX) + taken_bytes;
 
     return (space - min_u64(space, BACKFILL_RESERVE_BYTES)) / 2;
+}
+
+static uint64_t space_limit(const struct backfill *b)
+{
+    return share_of(b->host.files.free_space(b->host.files.arg), b->store.bytes);
 }
 
 /* Returns the size of the files that may make way for a chunk of the skip: those with older history,
@@ -203,6 +207,36 @@ static uint64_t evictable_bytes(const struct backfill *b, const struct skip *ski
     return bytes;
 }
 
+/* Returns the size of the chains of the skips from this LSN on, wherever their files are. */
+static uint64_t chained_bytes(const struct backfill *b, uint64_t from_lsn)
+{
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < b->skips.count; i++) {
+        const struct skip *skip = &b->skips.skip[i];
+
+        for (size_t c = 0; skip->lsn >= from_lsn && c < skip->chunks; c++)
+            bytes += skip->chunk[c].file_bytes;
+    }
+    return bytes;
+}
+
+/* Every fetched file ends up in the archive, where none is deleted. So the archive's free space
+ * limits whatever exceeds the history that the node would fetch without an archive. */
+static bool fits_archive(const struct backfill *b, const struct skip *skip,
+                         uint64_t bytes)
+{
+    uint64_t fetched, free_bytes;
+    bool is_shared = false;
+
+    if (chained_bytes(b, skip->lsn) + bytes <= min_u64(size_limit(b), space_limit(b)))
+        return true;
+    fetched = max_u64(chained_bytes(b, 0), b->store.bytes);
+    free_bytes = b->host.files.archive_space(b->host.files.arg, &is_shared);
+    return fetched + bytes <=
+           share_of(free_bytes, fetched - (is_shared ? 0 : b->store.bytes));
+}
+
 enum backfill_state chunk_store_check_space(const struct backfill *b,
                                             const struct skip *skip, uint64_t bytes)
 {
@@ -210,7 +244,10 @@ enum backfill_state chunk_store_check_space(const struct backfill *b,
 
     if (total > size_limit(b))
         return BACKFILL_KEEP_SIZE;
-    return total > space_limit(b) ? BACKFILL_FREE_SPACE : BACKFILL_FETCHING;
+    if (total > space_limit(b))
+        return BACKFILL_FREE_SPACE;
+    return !b->view.keep.archive || fits_archive(b, skip, bytes) ? BACKFILL_FETCHING
+                                                                 : BACKFILL_ARCHIVE_SPACE;
 }
 
 /* A damaged file has no reliable date, so erase-history deletes it at once. */

@@ -29,10 +29,11 @@ static uint64_t erased_until_ms(const struct backfill *b)
 static bool is_wanted(const struct backfill *b, const struct skip *skip)
 {
     const struct history_start *start = &b->survey.start;
+    const uint64_t expired_ms =
+        start->segment > 1 && !MUTANT(fetch_expired) ? start->ms : 0;
 
     return backfill_is_live(b, skip) &&
-           skip_missing_until_ms(skip) >
-               max_u64(erased_until_ms(b), start->segment > 1 ? start->ms : 0);
+           skip_missing_until_ms(skip) > max_u64(erased_until_ms(b), expired_ms);
 }
 
 bool receiver_may_query(const struct backfill *b, const struct skip *skip, size_t peer)

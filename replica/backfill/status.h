@@ -11,6 +11,7 @@ enum backfill_state {
     BACKFILL_PEER_ERASES, /* A peer may have more, but only it has erase-history. */
     BACKFILL_KEEP_SIZE,
     BACKFILL_FREE_SPACE,
+    BACKFILL_ARCHIVE_SPACE,
     BACKFILL_FAILED,   /* The node cannot read or write its own files, and will retry. */
     BACKFILL_CHECKING, /* It does not know yet what is missing. */
     BACKFILL_FETCHING,

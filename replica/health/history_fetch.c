@@ -69,6 +69,10 @@ json_t *history_fetch_notice(const json_t *status)
     case BACKFILL_FREE_SPACE:
         return missing_notice("it may take only half of the free space above 1 GiB",
                               "free up space on the state directory's file system");
+    case BACKFILL_ARCHIVE_SPACE:
+        return missing_notice(
+            "beyond keep-size, it may take only half of the archive's free space above 1 GiB",
+            "free up space on the archive's file system, or enlarge it");
     case BACKFILL_FAILED:
         return json_pack(
             "{s:s, s:s}", "what",

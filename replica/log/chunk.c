@@ -94,6 +94,7 @@ enum err chunk_load(struct disk *disk, const char *name, struct chunk *chunk)
     *chunk = (struct chunk){0};
     if (err == ERR_OK)
         err = chunk_decode(&record, chunk);
+    chunk->file_bytes = record.file_bytes;
     free(record.buffer);
     return err;
 }

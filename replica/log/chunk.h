@@ -23,6 +23,7 @@ struct chunk {
     struct block_ranges blocks; /* each with the hash of the block before the range */
     char *gaps;                 /* the sender's gaps (dir/gap_list.h) */
     size_t gaps_len;
+    uint64_t file_bytes; /* set by chunk_load() */
 };
 
 /* What a chunk's file name says. Names sort by these members. */

@@ -40,20 +40,18 @@ enum err record_parse(const uint8_t *bytes, size_t len, enum record_type type,
     if (r.bad || found_type != type ||
         check != wal_checksum(0, bytes + CHECK_BYTES, len - r.left - CHECK_BYTES))
         return ERR_CORRUPT;
-    *record = (struct record){check, reader_of(payload, payload_len), r, NULL};
+    *record = (struct record){
+        .check = check, .payload = reader_of(payload, payload_len), .rest = r};
     return ERR_OK;
 }
 
-static enum err read_file(struct disk_file *file, size_t rest_max, uint8_t **bytes,
-                          size_t *len)
+static enum err read_file(struct disk_file *file, uint64_t size, size_t rest_max,
+                          uint8_t **bytes, size_t *len)
 {
     uint8_t field[sizeof(uint32_t)] = {0};
     struct reader r = reader_of(field, sizeof field);
-    uint64_t size;
-    enum err err = file->ops->size(file, &size);
+    const enum err err = file->ops->read(file, LENGTH_OFFSET, field, sizeof field, len);
 
-    if (err == ERR_OK)
-        err = file->ops->read(file, LENGTH_OFFSET, field, sizeof field, len);
     if (err != ERR_OK)
         return err;
     size = min_u64(size,
@@ -68,19 +66,24 @@ enum err record_load(struct disk *disk, const char *name, enum record_type type,
 {
     struct disk_file *file;
     uint8_t *bytes = NULL;
+    uint64_t size = 0;
     size_t len = 0;
     enum err err = disk->ops->open(disk, name, &file);
 
     *record = (struct record){0};
     if (err != ERR_OK)
         return err;
-    err = read_file(file, rest_max, &bytes, &len);
+    err = file->ops->size(file, &size);
+    if (err == ERR_OK)
+        err = read_file(file, size, rest_max, &bytes, &len);
     file->ops->close(file);
     if (err == ERR_OK)
         err = record_parse(bytes, len, type, record);
-    if (err == ERR_OK)
-        record->buffer = bytes;
-    else
+    if (err != ERR_OK) {
         free(bytes);
-    return err;
+        return err;
+    }
+    record->buffer = bytes;
+    record->file_bytes = size;
+    return ERR_OK;
 }

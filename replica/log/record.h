@@ -12,8 +12,9 @@ enum { RECORD_HEADER = 16, RECORD_PAYLOAD_MAX = 32 << 20 };
 struct record {
     uint64_t check;
     struct reader payload;
-    struct reader rest; /* what follows the record */
-    uint8_t *buffer;    /* set by record_load(); the caller frees it */
+    struct reader rest;  /* what follows the record */
+    uint8_t *buffer;     /* set by record_load(); the caller frees it */
+    uint64_t file_bytes; /* set by record_load() */
 };
 
 /* Returns a growing writer for the payload. The caller frees its buffer. */

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -105,13 +106,29 @@ static enum err remove_file(void *arg, const char *name, bool archive)
     return err == ERR_OK ? disk_remove(files->fd, name, "the log directory") : err;
 }
 
+static uint64_t available_bytes(const struct statvfs *fs)
+{
+    return (uint64_t)fs->f_bavail * fs->f_frsize;
+}
+
 static uint64_t free_space(void *arg)
 {
     const struct history_files *files = arg;
     struct statvfs fs;
 
-    return fstatvfs(files->fd, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize
-                                         : UINT64_MAX;
+    return fstatvfs(files->fd, &fs) == 0 ? available_bytes(&fs) : UINT64_MAX;
+}
+
+/* If the archive is unavailable, the fetch stops once a file cannot be moved there. */
+static uint64_t archive_space(void *arg, bool *is_shared)
+{
+    const struct history_files *files = arg;
+    struct stat archive, log;
+    struct statvfs fs;
+
+    *is_shared = stat(files->archive, &archive) == 0 && fstat(files->fd, &log) == 0 &&
+                 archive.st_dev == log.st_dev;
+    return statvfs(files->archive, &fs) == 0 ? available_bytes(&fs) : UINT64_MAX;
 }
 
 /* Of the outages, only that of a removed peer concerns the whole cluster. */
@@ -138,8 +155,9 @@ enum err history_files_open(struct history_files *files,
     err = disk_posix_open_read_only(LOG_DIR, &files->dir);
     if (err != ERR_OK)
         close(files->fd);
-    *operations = (struct backfill_files){files,       files->dir, open_log, write_file,
-                                          remove_file, free_space, read_gaps};
+    *operations =
+        (struct backfill_files){files,       files->dir, open_log,  write_file,
+                                remove_file, free_space, read_gaps, archive_space};
     return err;
 }
 

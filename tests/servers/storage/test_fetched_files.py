@@ -107,6 +107,24 @@ class Archives(FetchTest):
         eventually(lambda: new.fetch()["state"] == "complete" and len(new.files()) <= 3, 30, "files are archived")
         self.assert_complete(new)
 
+    def test_the_fetch_leaves_room_in_a_small_archive_and_continues_when_there_is_more(self):
+        archive, source = self.small_disk(8 * MIB), self.source(6)
+        new = self.newcomer(source, archive=archive, keep_size="2m")
+        new.wait_fetch("archive_space")
+        self.assertRegex(" ".join(new.ctl("status").stdout.split()), "fetch .*the archive's free space")
+        self.assert_short(new)
+
+        self.age(source, new)
+        eventually(lambda: not new.files(), 30, "the fetched files have followed their segment")
+        new.restart()
+        new.wait_fetch("archive_space")
+        self.assertIn(size_of(new.files()) + size_of(Path(archive).rglob("*.fetched")), range(1, 2 * MIB + 1))
+        self.assertTrue(any(Path(archive).rglob("*.log")))
+        new.ctl("status")
+
+        run("mount", "-o", "remount,size=2g", archive)
+        self.wait_fetched(new)
+
 
 class Erasure(FetchTest):
     def pass_days(self, days, *nodes):
@@ -126,6 +144,19 @@ class Erasure(FetchTest):
         self.age(source)
         self.assertEqual({Path(path).suffix for path in files_with(source.state, NUMBER)}, {".old"})
         return source
+
+    def test_a_fetched_file_spans_at_most_a_day_so_a_later_call_does_not_delay_erasure(self):
+        source = self.machine("source").start()
+        call(source, "remember", [f"callback={NUMBER}"])
+        call(source, "forget", ["callback"])
+        self.elapse(DAY + 60, source)
+        call(source, "count", ["faxes", "of=next-day", "per=month"])
+        self.age(source)
+        self.wait_fetched(new := self.newcomer(source, **ERASING))
+        earlier, later = ({path for path in new.files() if text.encode() in path.read_bytes()}
+                          for text in (NUMBER, "next-day"))
+        self.assertTrue(earlier and later)
+        self.assertEqual(earlier & later, set())
 
     def test_an_erasing_node_sends_no_history_to_one_that_would_keep_it(self):
         source, new = self.source_with_a_forgotten_number(**ERASING), self.machine("new").start()

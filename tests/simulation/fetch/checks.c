@@ -12,7 +12,29 @@
 
 /* ---- single files ---- */
 
-void check_new_chunk(const struct machine *m, const void *bytes, size_t len)
+/* Returns true if all that the file's skip lacks is as old as history that the machine has expired. */
+static bool is_expired(const struct machine *m, const char *name)
+{
+    const struct history_start start = history_start_find(m->now.disk);
+    struct skips skips = {0};
+    struct chunk_name parts;
+    bool expired = false;
+
+    (void)chunk_name_parse(name, &parts);
+    (void)skips_load(&skips, m->now.disk);
+    for (size_t i = 0; start.segment > 1 && i < skips.count; i++) {
+        struct skip *skip = &skips.skip[i];
+
+        (void)skip_load_chain(skip, m->now.disk);
+        if (skip->lsn == parts.lsn && skip->chunks == parts.index)
+            expired = skip_missing_until_ms(skip) <= start.ms;
+    }
+    skips_clear(&skips);
+    return expired;
+}
+
+void check_new_chunk(const struct machine *m, const char *name, const void *bytes,
+                     size_t len)
 {
     const struct machine *sender = m->world->sender;
     struct record record;
@@ -25,6 +47,8 @@ void check_new_chunk(const struct machine *m, const void *bytes, size_t len)
         broken("a chunk lacks its sender's gap");
     if (sender->view.keep.erase && !m->view.keep.erase)
         broken("a node that does not erase has got history from one that does");
+    if (is_expired(m, name))
+        broken("a node fetches history that it has expired");
     m->world->figure[CHUNKS]++;
     m->world->figure[FETCHED_BLOCKS] += block_ranges_size(&chunk.blocks);
     chunk_clear(&chunk);

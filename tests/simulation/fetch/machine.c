@@ -31,7 +31,7 @@ static enum err write_file(void *arg, const char *name, const void *bytes, size_
         return ERR_FULL;
     trace_name(TRACE_WRITE, name, len, 0);
     if (strcmp(name, SKIPS_FILE) != 0)
-        check_new_chunk(m, bytes, len);
+        check_new_chunk(m, name, bytes, len);
     memory_disk_put(m->now.disk, name, bytes, len);
     return ERR_OK;
 }
@@ -134,7 +134,8 @@ void machine_install(struct machine *m)
 void machine_start(struct machine *m)
 {
     const struct backfill_host host = {.files = {m, m->now.disk, open_log, write_file,
-                                                 remove_file, free_space, read_gaps},
+                                                 remove_file, free_space, read_gaps,
+                                                 NULL},
                                        .crypto = &crypto_fast,
                                        .key = m->key.public,
                                        .arg = m,

@@ -92,7 +92,8 @@ void machine_expire(struct machine *m);
 
 /* ---- checks.c ---- */
 
-void check_new_chunk(const struct machine *m, const void *bytes, size_t len);
+void check_new_chunk(const struct machine *m, const char *name, const void *bytes,
+                     size_t len);
 void check_removal(const struct machine *m, const char *name);
 /* Each block is there once, or is declared missing; and the files are within their limits. */
 void check_history(const struct machine *m);
