@@ -2,6 +2,7 @@
  * peers, or the release it is being downgraded to, can read them. */
 #include <string.h>
 
+#include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 
 void core_set_format(struct core *core, uint8_t format)
@@ -88,18 +89,24 @@ bool core_has_member_below(const struct core *core, uint8_t level)
     return core_read_level(core) < level || core->least_read < level;
 }
 
-/* A member's read level is unknown if it has been down since this node was restored,
- * joined, or was upgraded from a release that did not save the levels. But if the
- * component (notes, for example) already holds data, every member must have reported a
- * sufficient level earlier. */
-bool core_may_write(const struct core *core, const struct component *component)
+bool core_data_proves_level(const struct core *core, uint8_t level)
 {
-    size_t number = 1;
+    for (size_t i = 1; i < COMPONENT_END; i++) {
+        const struct component *c = components[i];
 
-    if (core_members_can_read(core, component->read_level))
-        return true;
-    while (components[number] != component)
-        number++;
-    return core_read_level(core) >= component->read_level &&
-           core->least_read >= component->read_level && core_encodes(core, number) > 0;
+        if (core_encodes(core, i) > 0 &&
+            (c->stored_level != NULL ? c->stored_level(core) : c->read_level) >= level)
+            return true;
+    }
+    return MUTANT(level_assume_unknown);
+}
+
+/* A member's read level is unknown if it has been down since this node was restored,
+ * joined, or was upgraded from a release that did not save the levels. But if stored data
+ * needed the level, every member must have reported it earlier. */
+bool core_may_write(const struct core *core, uint8_t level)
+{
+    return core_members_can_read(core, level) ||
+           ((!core_has_member_below(core, level) || MUTANT(level_ignore_report)) &&
+            core_data_proves_level(core, level) && !MUTANT(level_await_report));
 }

@@ -36,6 +36,11 @@ bool core_is_current(const struct core *core);
 bool core_members_can_read(const struct core *core, uint8_t level);
 /* Returns true if this node or a member is known to be unable to read them. */
 bool core_has_member_below(const struct core *core, uint8_t level);
+/* Returns true if the node holds data that was written when all members could read them. */
+bool core_data_proves_level(const struct core *core, uint8_t level);
+/* Returns true if this node may write them. A member whose level is unknown is taken to
+ * have the level that the stored data proves. */
+bool core_may_write(const struct core *core, uint8_t level);
 /* Returns how long a quota remembers request ids, in milliseconds: config.quota_ids_ms,
  * or its default. */
 uint64_t core_quota_ids_ms(const struct core *core);

@@ -181,8 +181,6 @@ bool core_unwritten_reserve(struct core *core, size_t bytes);
 bool core_goes_back(const struct core *core);
 /* As encodes() of the store of the component with this number; but 0 if it is to be left out of checkpoints and digests. */
 unsigned core_encodes(const struct core *core, size_t number);
-/* True if all members can read what the component writes. */
-bool core_may_write(const struct core *core, const struct component *component);
 
 /* ---- apply_counter.c ---- */
 

@@ -64,20 +64,32 @@ static bool needs_reset(const struct check_out *r, struct check_out_step *step)
     return !step->is_too_late;
 }
 
-static void continue_unfinished(const struct check_out *r, struct check_out_step *step)
+static bool is_due(const struct check_out *r, const struct stay_note *note,
+                   const struct msg_request *correction)
+{
+    return correction->amount != 0 && !period_has_ended(r, note, correction) &&
+           !core_quota_remembers(r->store.core, correction);
+}
+
+static bool has_outlasted_receipts(const struct check_out *r,
+                                   const struct stay_note *note)
 {
     const struct core *core = r->store.core;
+
+    return core_wall(core) >= note->at_ms + core_quota_receipts_ms(core) &&
+           !MUTANT(stay_outlast_receipts);
+}
+
+static void continue_unfinished(const struct check_out *r, struct check_out_step *step)
+{
     struct stay_note note = step->note;
 
     for (unsigned total = 0; total < STAY_CORRECTIONS; total++) {
         const struct msg_request correction = correction_of(r, &note, total);
 
-        if (correction.amount == 0 || period_has_ended(r, &note, &correction) ||
-            core_quota_remembers(core, &correction))
+        if (!is_due(r, &note, &correction))
             continue;
-        step->is_too_late =
-            core_wall(core) >= note.at_ms + core_quota_receipts_ms(core) &&
-            !MUTANT(stay_outlast_receipts);
+        step->is_too_late = has_outlasted_receipts(r, &note);
         if (!step->is_too_late) {
             step->write.request = correction;
             return;
@@ -90,6 +102,32 @@ static void continue_unfinished(const struct check_out *r, struct check_out_step
 }
 
 /* ---- beginning ---- */
+
+/* Returns true if a member's read level would block a step that follows the note. */
+static bool is_blocked(const struct check_out *r, const struct stay_note *note)
+{
+    const struct msg_request reset = stay_note_reset(note);
+
+    for (unsigned total = 0; total < STAY_CORRECTIONS; total++) {
+        const struct msg_request correction = correction_of(r, note, total);
+
+        if (is_due(r, note, &correction) && !has_outlasted_receipts(r, note) &&
+            core_quota_awaits_member(r->store.core, &correction))
+            return true;
+    }
+    return note->resets && note->state == STAY_CLOSING &&
+           core_quota_awaits_member(r->store.core, &reset);
+}
+
+static enum check_out_verdict begin(const struct check_out *r, struct stay_note note,
+                                    struct check_out_step *step)
+{
+    memcpy(note.by, r->by, sizeof note.by);
+    if (is_blocked(r, &note) && !MUTANT(stay_begin_blocked))
+        return CHECK_OUT_BLOCKED;
+    write_note(r, &note, &step->write);
+    return CHECK_OUT_BEGINS;
+}
 
 /* A correction with a used id would succeed and change nothing. That happens if the note has
  * been deleted, because the numbers then start again. */
@@ -146,9 +184,7 @@ static enum check_out_verdict end_stay(const struct check_out *r,
     memcpy(note.other, r->other, sizeof note.other);
     while (has_used_ids(r, note))
         note.n++;
-    memcpy(note.by, r->by, sizeof note.by);
-    write_note(r, &note, &step->write);
-    return CHECK_OUT_BEGINS;
+    return begin(r, note, step);
 }
 
 static enum check_out_verdict undo(const struct check_out *r, struct check_out_step *step)
@@ -158,9 +194,7 @@ static enum check_out_verdict undo(const struct check_out *r, struct check_out_s
     if (note.state != STAY_CLOSED)
         return note.state == STAY_NONE ? CHECK_OUT_NOTHING_TO_UNDO : CHECK_OUT_DONE;
     note.state = STAY_UNDOING;
-    memcpy(note.by, r->by, sizeof note.by);
-    write_note(r, &note, &step->write);
-    return CHECK_OUT_BEGINS;
+    return begin(r, note, step);
 }
 
 enum check_out_verdict check_out_next(const struct check_out *request,

@@ -540,6 +540,7 @@ const struct component limits_component = {
     .verbs = {&verb_specs[VERB_LIMIT], &verb_specs[VERB_FREE], &verb_specs[VERB_RENEW],
               &verb_specs[VERB_WATCH]},
     .read_level = READS_LIMITS,
+    .stored_level = quotas_stored_level,
     .intercepts = intercepts,
     .has_key = has_key,
     .read = read_or_renew,

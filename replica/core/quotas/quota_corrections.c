@@ -2,6 +2,7 @@
 
 #include "replica/core/counter_revision.h"
 #include "replica/core/internal.h"
+#include "replica/core/peer_rules.h"
 #include "replica/core/quotas/quota_internal.h"
 #include "replica/core/request_key.h"
 
@@ -28,6 +29,11 @@ bool core_quota_remembers(const struct core *core, const struct msg_request *wri
     return quota_target_record(core, &target, resolved) != NULL ||
            quota_receipt_find(core, resolved, quota_named_period(resolved)).original !=
                NULL;
+}
+
+bool core_quota_awaits_member(const struct core *core, const struct msg_request *write)
+{
+    return core_read_level(core) >= READS_QUOTAS && quota_level_blocks(core, write);
 }
 
 uint64_t core_quota_receipts_ms(const struct core *core)

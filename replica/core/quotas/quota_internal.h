@@ -5,6 +5,7 @@
  *   quota_totals.c      which records count towards the total of a period at a given time
  *   quota_period.c      the length and precision of periods
  *   quota_legacy.c      the records of version 0.1.0
+ *   quota_level.c       which writes need READS_QUOTAS, and what proves that members have it
  *   quota_receipts.c    the ids of corrections, which outlast their records
  *   quota_compaction.c  writes and drops records; merges counts whose ids have expired
  *   quota_listing.c     listings and statistics */
@@ -168,6 +169,13 @@ unsigned quota_receipt_ops(const struct core *core, const struct quota_receipt *
  * correction's record. */
 void quota_receipt_put(struct core *core, const struct quota_receipt *receipt,
                        uint64_t rank, const struct quota_value *count);
+
+/* ---- quota_level.c ---- */
+
+/* Returns true if the write must wait, because a member may be unable to read it. */
+bool quota_level_blocks(const struct core *core, const struct msg_request *write);
+/* Updates the record of the members' read level, if the pending block has space for that. */
+void quota_level_record(struct core *core, size_t space);
 
 /* ---- quota_compaction.c ---- */
 

@@ -219,11 +219,11 @@ static void deny(const struct core *core, const struct msg_request *request,
     name->keyed = request->of.len > 0;
 }
 
-/* Returns true, after setting the cause, if a member could not read a reset or a negative
- * amount. */
-static bool refuse_for_version(const struct core *core, struct msg_response *response)
+/* Returns true, after setting the cause, if a member may be unable to read the write. */
+static bool refuse_for_version(const struct core *core, const struct msg_request *request,
+                               struct msg_response *response)
 {
-    if (core_members_can_read(core, READS_QUOTAS))
+    if (!quota_level_blocks(core, request))
         return false;
     refusal_set(response, REFUSAL_PEER_VERSION, 0);
     return true;
@@ -245,8 +245,7 @@ static bool refuse_count(const struct core *core, const struct quota_target *t,
     else if (is_new_key(core, t) && !may_add_key(core, t, request))
         refusal_set(response, REFUSAL_KEY_LIMIT, (int64_t)core_names_max(core));
     else
-        return (request->amount < 0 || request->per == PER_ANY) &&
-               refuse_for_version(core, response);
+        return refuse_for_version(core, request, response);
     return true;
 }
 
@@ -422,7 +421,7 @@ static enum core_verdict reset(struct core *core, const struct msg_request *requ
             return count_again(core, t, marker, request, completion_id, space, response);
     } while (
         request_key_next_duplicate(core, &limits_component, request, &cursor, &spelled));
-    if (refuse_for_version(core, response) ||
+    if (refuse_for_version(core, request, response) ||
         entries_cannot_write(core, count, space, response, &verdict))
         return verdict;
     for (const struct quota_target *t = targets; t < targets + count; t++) {
@@ -447,7 +446,8 @@ static enum core_verdict carry(struct core *core, const struct quota_target *t,
         response->status = STATUS_ERROR;
     else if (has_sum && is_new_key(core, t) && !may_add_key(core, t, request))
         refusal_set(response, REFUSAL_KEY_LIMIT, (int64_t)core_names_max(core));
-    if (!status_has_number(response->status) || refuse_for_version(core, response) ||
+    if (!status_has_number(response->status) ||
+        refuse_for_version(core, request, response) ||
         entries_cannot_write(core, QUOTA_CARRY_OPS_MAX, space, response, &verdict))
         return verdict;
     if (has_sum) {
@@ -472,7 +472,7 @@ static bool depends_on_pending(const struct core *core, const struct quota_targe
             !quota_total(t->quota, t->period, core_wall(core)).exists);
 }
 
-enum core_verdict quotas_submit(struct core *core, const struct msg_request *request,
+static enum core_verdict submit(struct core *core, const struct msg_request *request,
                                 uint64_t completion_id, size_t space,
                                 struct msg_response *response)
 {
@@ -515,6 +515,18 @@ enum core_verdict quotas_submit(struct core *core, const struct msg_request *req
         return count_new(core, &t, record, &receipt, request, completion_id, space,
                          response);
     return repeat_correction(core, &t, &receipt, request, completion_id, space, response);
+}
+
+enum core_verdict quotas_submit(struct core *core, const struct msg_request *request,
+                                uint64_t completion_id, size_t space,
+                                struct msg_response *response)
+{
+    const enum core_verdict verdict =
+        submit(core, request, completion_id, space, response);
+
+    if (verdict == CORE_WAITS && core_gathered(core))
+        quota_level_record(core, space);
+    return verdict;
 }
 
 /* ---- the response ---- */

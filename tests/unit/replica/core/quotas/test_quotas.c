@@ -153,6 +153,16 @@ static struct ordered_map *map_of(const struct core *at)
     return core_component_state(at, COMPONENT_LIMITS);
 }
 
+static size_t record_count(const struct core *at)
+{
+    struct ordered_map_cursor next = {.key = "", .key_len = 0};
+    size_t count = 0;
+
+    while (ordered_map_next(map_of(at), next.key, next.key_len, &next))
+        count += quota_is_key(next.key, next.key_len);
+    return count;
+}
+
 /* Lets compaction finish, and rebuilds the index from the records as a checkpoint does. */
 static void compact_and_reload(void)
 {
@@ -658,6 +668,113 @@ Test(quotas, corrections_wait_until_every_member_can_read_them)
     cr_expect_eq(total("a", 0), 3);
 }
 
+/* Gives the core one member, which has reported `level` in this run unless that is 0. */
+static void set_member_level(uint8_t level)
+{
+    cr_assert_eq(core_trust(core, &(struct public_key){{2}}, 1), ERR_OK);
+    core_open(core);
+    core_set_members(core, 1, level);
+    core_set_min_read_level(core, level > 0 ? level : UINT8_MAX);
+}
+
+static bool is_blocked(struct msg_request request)
+{
+    responses[0] = (struct msg_response){0};
+    return run(request).refusal == REFUSAL_PEER_VERSION;
+}
+
+static struct msg_request carried_sum(void)
+{
+    static char text[QUOTA_VALUE_MAX];
+    const struct quota_value sum = {.type = QUOTA_ENDLESS, .amount = 5};
+    struct msg_request carry = count_of("merged", 1, 1, 0);
+
+    carry.verb = VERB_CARRY;
+    carry.text = (struct msg_text){text, quota_value_write(&sum, NULL, text)};
+    carry.old = (struct msg_text){"log", 3};
+    return carry;
+}
+
+static void expect_blocked(bool blocked)
+{
+    cr_expect_eq(is_blocked(count_of("a", -1, 0, 0)), blocked);
+    cr_expect_eq(is_blocked(reset_of("a")), blocked);
+    cr_expect_eq(is_blocked(carried_sum()), blocked);
+    cr_expect_eq(total("merged", 0), blocked ? 0 : 5);
+}
+
+Test(quotas, ordinary_counts_do_not_prove_that_an_absent_member_reads_corrections)
+{
+    struct msg_request surcharge = count_of("a", 3, 0, 0);
+
+    surcharge.correction = true;
+    run(surcharge);
+    run(count_of("a", 2, 0, 0));
+    set_member_level(0);
+    cr_expect_not(is_blocked(count_of("a", 1, 0, 0)));
+    expect_blocked(true);
+}
+
+Test(quotas, a_stored_credit_proves_that_an_absent_member_reads_corrections_and_notes)
+{
+    run(count_of("b", -60, 0, 0));
+    compact_and_reload();
+    set_member_level(0);
+    cr_expect(core_may_write(core, READS_ENTRIES));
+    cr_expect_not(core_may_write(core, READS_IRREGULAR));
+    expect_blocked(false);
+}
+
+Test(quotas, the_receipt_of_a_spent_payment_proves_it)
+{
+    struct msg_request payment = count_of("b", -60, 0, 0);
+
+    payment.correction = true;
+    run(payment);
+    run(count_of("b", 70, 0, 0));
+    compact_and_reload();
+    set_member_level(0);
+    expect_blocked(false);
+}
+
+Test(quotas, a_reset_proves_it_for_as_long_as_it_is_stored)
+{
+    run(count_of("a", 2, 0, 0));
+    run(reset_of("b"));
+    cr_expect_eq(quotas_stored_level(core), READS_QUOTAS);
+    pass(IDS_MAX_MS + 5000);
+    cr_expect_eq(quotas_stored_level(core), READS_LIMITS);
+}
+
+Test(quotas, a_count_in_an_upgraded_cluster_proves_it_for_good)
+{
+    set_member_level(READS_QUOTAS);
+    run(count_of("b", 1, 0, 1000));
+    compact_and_reload();
+    set_member_level(0);
+    expect_blocked(false);
+}
+
+Test(quotas, a_count_after_a_downgrade_withdraws_that_proof)
+{
+    set_member_level(READS_QUOTAS);
+    run(count_of("b", 1, 0, 0));
+    set_member_level(READS_LIMITS);
+    run(count_of("b", 1, 0, 0));
+    set_member_level(0);
+    expect_blocked(true);
+}
+
+Test(quotas, a_member_that_is_known_to_be_too_old_blocks_whatever_is_stored)
+{
+    run(count_of("b", -60, 0, 0));
+    set_member_level(READS_LIMITS);
+    expect_blocked(true);
+    set_member_level(0);
+    core_set_member_levels(core, &(struct member_levels){{{{{2}}, READS_LIMITS}}});
+    expect_blocked(true);
+}
+
 Test(quotas, get_reads_whichever_of_a_counter_and_a_quota_was_counted_last)
 {
     run(count_of("", 7, 0, 0));
@@ -1013,7 +1130,7 @@ Test(quotas, a_retry_at_another_node_is_FINAL_and_counts_merge_into_one_record_p
                         2 * i);
     EXPECT_RESPONSE(run_at(1, request), STATUS_FINAL, 2);
     cluster_run(c, IDS_MAX_MS + 5000);
-    cr_expect_eq(ordered_map_count(map_of(core_at(0))), 2);
+    cr_expect_eq(record_count(core_at(0)), 2);
     cr_expect_eq(total_at(core_at(1), "a", 0), 40);
     cr_expect(cluster_equal(c));
 }
@@ -1033,7 +1150,7 @@ Test(quotas, a_reset_cancels_counts_that_an_isolated_node_merges_meanwhile)
     cluster_cut(c, 1, 0, false);
     cluster_run(c, 20000);
     cr_expect(total_at(core_at(0), "a", 0) == 5 && total_at(core_at(1), "a", 0) == 5);
-    cr_expect_eq(ordered_map_count(map_of(core_at(1))), 1);
+    cr_expect_eq(record_count(core_at(1)), 1);
 }
 
 Test(quotas, one_id_counts_in_two_periods_at_two_nodes_at_once)
@@ -1063,7 +1180,7 @@ Test(quotas, a_reset_spares_the_later_counts_of_an_isolated_node)
     cluster_cut(c, 1, 0, false);
     cluster_run(c, 20000);
     cr_expect(total_at(core_at(0), "a", 0) == 5 && total_at(core_at(1), "a", 0) == 5);
-    cr_expect_eq(ordered_map_count(map_of(core_at(1))), 1);
+    cr_expect_eq(record_count(core_at(1)), 1);
 }
 
 Test(quotas, a_node_logs_that_it_deletes_the_totals_of_a_past_date)
