@@ -40,6 +40,7 @@ LEFT_OUT = (
     "test_fetched_files.py", "test_history_fetch.py::AtRest", "test_history_fetch.py::GapsInACluster",
     "test_history_fetch_faults.py",
     # Tests that build a release before 0.5.0
+    "test_absent_member.py::AbsentMember::test_a_member_that_cannot_read",
     "test_downgrade.py::Downgrade::test_the_steps_for_0_2_0",
     "test_request_warnings.py::InCluster::test_a_counter_is_not_closed_while_an_older_node",
     "test_result_batch.py::ResultBatch::test_agicall_and_its_last_release",
@@ -54,7 +55,9 @@ KEPT = (
     "test_backup.py::UnderLoad::test_every_count_answered_before_it_began",
     "test_clone.py::CloneTest::test_what_both_copies_count_stands",
     "test_distant_nodes.py::DistantNodes::test_a_distant_node_reconnects",
+    "test_fetched_files.py::Archives::test_the_fetch_leaves_room",
     "test_fetched_files.py::Backups",
+    "test_fetched_files.py::Erasure::test_a_fetched_file_spans",
     "test_fetched_files.py::Erasure::test_an_erasing_node_sends_no_history",
     "test_fetched_files.py::Limits::test_keep_size_limits_the_fetch",
     "test_final_numbers_under_faults.py::LateFails",
