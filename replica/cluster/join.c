@@ -18,15 +18,15 @@ static const char *const stage_files[CLUSTER_JOIN_MODES] = {
     [CLUSTER_JOIN_ADD] = "entry.add",
     [CLUSTER_JOIN_MERGE] = "entry.merge"};
 
-enum { PATH_SIZE = CLUSTER_JOIN_MARKER_SIZE, ARCHIVES_MAX = 100 };
+enum { PATH_SIZE = CLUSTER_JOIN_MARKER_SIZE, FORMER_LOGS_MAX = 100 };
 
 /* A log directory without blocks is renamed to this before it is deleted, so that a crash
  * cannot leave a partly deleted log. */
 #define LOG_BEING_DELETED "log.going"
 
-/* Formats the name of an archive directory: "old" for number 1, then "old2", "old3",
+/* Formats the directory of a former log: "old" for number 1, then "old2", "old3",
  * ... */
-static void archive_name(unsigned number, char name[CLUSTER_JOIN_ARCHIVE_SIZE])
+static void former_dir_name(unsigned number, char name[CLUSTER_JOIN_ARCHIVE_SIZE])
 {
     snprintf(name, CLUSTER_JOIN_ARCHIVE_SIZE, "old%.0u", number > 1 ? number : 0);
 }
@@ -53,7 +53,7 @@ bool cluster_join_is_staged(void)
     return staged_mode() != CLUSTER_JOIN_MODES;
 }
 
-/* ---- archiving or deleting the log ---- */
+/* ---- the former log ---- */
 
 static const char *join_path(const char *dir, const char *name, char path[PATH_SIZE])
 {
@@ -65,8 +65,8 @@ bool cluster_join_next_archive(unsigned *number, char dir[CLUSTER_JOIN_ARCHIVE_S
 {
     char path[PATH_SIZE];
 
-    while (++*number < ARCHIVES_MAX) {
-        archive_name(*number, dir);
+    while (++*number < FORMER_LOGS_MAX) {
+        former_dir_name(*number, dir);
         if (access(join_path(dir, "log", path), F_OK) == 0)
             return true;
     }
@@ -76,8 +76,8 @@ bool cluster_join_next_archive(unsigned *number, char dir[CLUSTER_JOIN_ARCHIVE_S
 bool cluster_join_find_marker(char dir[CLUSTER_JOIN_ARCHIVE_SIZE],
                               char marker[CLUSTER_JOIN_MARKER_SIZE])
 {
-    for (unsigned i = 1; i < ARCHIVES_MAX; i++) {
-        archive_name(i, dir);
+    for (unsigned i = 1; i < FORMER_LOGS_MAX; i++) {
+        former_dir_name(i, dir);
         if (access(join_path(dir, CLUSTER_JOIN_MARKER, marker), F_OK) == 0)
             return true;
     }
@@ -119,24 +119,24 @@ static enum err delete_log(void)
     return err == ERR_OK ? cluster_files_remove_tree(LOG_BEING_DELETED) : err;
 }
 
-/* Creates the first archive directory that does not hold a log yet. It may already exist,
+/* Creates the first directory that does not hold a log yet. It may already exist,
  * left incomplete by a crash. */
-static enum err make_archive_dir(char dir[CLUSTER_JOIN_ARCHIVE_SIZE])
+static enum err make_former_dir(char dir[CLUSTER_JOIN_ARCHIVE_SIZE])
 {
     char path[PATH_SIZE];
 
-    for (unsigned i = 1; i < ARCHIVES_MAX; i++) {
-        archive_name(i, dir);
+    for (unsigned i = 1; i < FORMER_LOGS_MAX; i++) {
+        former_dir_name(i, dir);
         if (access(join_path(dir, "log", path), F_OK) != 0)
             break;
     }
     return mkdir(dir, 0700) == 0 || errno == EEXIST ? ERR_OK : err_errno("create", dir);
 }
 
-static enum err archive_log(enum cluster_join_mode mode)
+static enum err keep_as_former_log(enum cluster_join_mode mode)
 {
     char dir[CLUSTER_JOIN_ARCHIVE_SIZE], path[PATH_SIZE];
-    enum err err = make_archive_dir(dir);
+    enum err err = make_former_dir(dir);
 
     if (err == ERR_OK)
         err = state_dir_put(join_path(dir, "FORMAT", path), STATE_FORMAT,
@@ -168,7 +168,7 @@ static enum err archive_log(enum cluster_join_mode mode)
  * to another cluster. */
 static enum err reset_log(bool has_blocks, enum cluster_join_mode mode)
 {
-    enum err err = has_blocks ? archive_log(mode) : delete_log();
+    enum err err = has_blocks ? keep_as_former_log(mode) : delete_log();
 
     if (err == ERR_OK && mkdir("log", 0700) != 0)
         err = err_errno("create", "log");

@@ -1,7 +1,7 @@
 /* replica/cluster/join.h: Switches a node that has been admitted to a cluster over to
  * that cluster. The working directory must be the state directory.
  *
- * The node may have to archive its log and switch to a new key, which cannot be done
+ * The node may have to begin a new log and switch to a new key, which cannot be done
  * while it serves counts. So the state process *stages* the join by writing one file, and
  * exits. The next state process performs the steps instead of serving, and exits as well.
  * Every step is idempotent, so after a crash the steps are simply repeated. */
@@ -11,9 +11,9 @@
 
 /* File with the new key that a cloned or removed node switches to when it joins. */
 #define CLUSTER_JOIN_NEXT_KEY      "node.key.next"
-/* Marker file in an archive directory, present until the archived totals have been added
- * to the cluster's. Archive directories hold the node's log from before a join. They are
- * named "old", "old2" and so on, and `tallyctl -d` can read them. */
+/* A *former log* is the node's log from before a join. Its directory is named "old", "old2" and
+ * so on, and `tallyctl -d` can read it. This file exists there until its totals have been added
+ * to the cluster's. */
 #define CLUSTER_JOIN_MARKER        "to-add"
 /* Marker file beside it, if notes, quotas and bills are to come along too. A merged directory is
  * renamed to CLUSTER_JOIN_MERGED_PREFIX and an id. */
@@ -29,20 +29,20 @@ enum {
     CLUSTER_JOIN_ARCHIVE_SIZE = 16,
     CLUSTER_JOIN_MARKER_SIZE = CLUSTER_JOIN_ARCHIVE_SIZE + 32
 };
-/* Finds the next archive directory after the one numbered *number, which starts at 0.
+/* Finds the next former log after the one numbered *number, which starts at 0.
  * Returns false if there is none. */
 bool cluster_join_next_archive(unsigned *number, char dir[CLUSTER_JOIN_ARCHIVE_SIZE]);
-/* Looks for an archived pre-join log whose counter totals have yet to be added to the
+/* Looks for a former log whose counter totals have yet to be added to the
  * cluster's. If there is one, returns true with its directory in `dir`, and in `marker`
  * the path of the file that flags it as pending. */
 bool cluster_join_find_marker(char dir[CLUSTER_JOIN_ARCHIVE_SIZE],
                               char marker[CLUSTER_JOIN_MARKER_SIZE]);
-/* Returns true if the merge of this archive directory is unfinished. */
+/* Returns true if the merge of this former log is unfinished. */
 bool cluster_join_is_to_merge(const char *dir);
 /* Returns true if an unfinished merge has yet to bring this node's earlier calls. */
 bool cluster_join_awaits_bills(void);
 
-/* What happens to the node's log when it joins. All modes but KEEP archive the log. ADD
+/* What happens to the node's log when it joins. All modes but KEEP make it a former log. ADD
  * also marks its totals for adding to the cluster's, and MERGE all its data. */
 enum cluster_join_mode {
     /* The log already belongs to this cluster. If the node takes a new key, it relays the

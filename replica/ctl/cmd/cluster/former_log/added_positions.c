@@ -12,6 +12,7 @@
 #include "replica/cluster/join.h"
 #include "replica/core/core.h"
 #include "replica/ctl/lib/client/batch.h"
+#include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/dir/key.h"
 #include "replica/log/read_with_archive.h"
 
@@ -180,6 +181,41 @@ enum ctl_exit added_positions_write(const struct streams *streams,
                                     const json_t *positions)
 {
     return submit_for_streams(streams, positions, NULL);
+}
+
+enum ctl_exit added_positions_of_node(json_t *positions)
+{
+    struct ctl_node files = {.running = false};
+    char id[ID_HEX + 1];
+    json_t *status;
+
+    if (ctl_node_request(&files, ctl_plain_request("status"), &status) != ERR_OK)
+        return CTL_FAILED;
+    for (const struct stream *s = core_streams(files.look.core)->table; s != NULL;
+         s = s->hh.next) {
+        id_format(&s->end.position.stream, id);
+        json_object_set_new(positions, id,
+                            json_integer((json_int_t)s->end.position.number));
+    }
+    json_decref(status);
+    ctl_node_close(&files);
+    return CTL_OK;
+}
+
+static bool add_note(void *notes, const json_t *note)
+{
+    return json_object_set(notes, json_get_text(note, "of", ""),
+                           json_object_get(note, "value")) == 0;
+}
+
+json_t *added_positions_list(struct ctl *ctl)
+{
+    json_t *notes = json_object();
+
+    if (listing_each(ctl, "notes", ADDED_POSITIONS_NOTE, add_note, notes) == CTL_OK)
+        return notes;
+    json_decref(notes);
+    return NULL;
 }
 
 /* ---- the blocks beyond the positions ---- */

@@ -24,6 +24,10 @@ enum ctl_exit added_positions_unlock(void);
 enum ctl_exit added_positions_read(const struct streams *streams, json_t *positions);
 enum ctl_exit added_positions_write(const struct streams *streams,
                                     const json_t *positions);
+/* Sets `positions` to the ends of the streams in the running node's own log. */
+enum ctl_exit added_positions_of_node(json_t *positions);
+/* Returns a new object with the value of each of these notes by its key, or NULL. */
+json_t *added_positions_list(struct ctl *ctl);
 
 /* Sums, per counter, the blocks of `streams` that lie beyond `positions`, from the log of
  * the state directory `dir`. Sets a member of `amounts` for each counter. Fails if the log no

@@ -71,12 +71,12 @@ enum ctl_exit ctl_cluster_sum_totals(struct ctl *ctl, struct ctl_cluster_totals 
     return for_each_page(&ctl->node, after, sum_page, totals);
 }
 
-/* ---- adding archived totals to the cluster ---- */
+/* ---- adding a former log's totals to the cluster ---- */
 
 struct carry {
     struct ctl *ctl;
     struct ctl_cluster_totals *added;
-    /* If the cluster has part of the archived log already: the amounts of the rest, by
+    /* If the cluster has part of the former log already: the amounts of the rest, by
      * counter. Otherwise NULL, and the whole totals are added. */
     json_t *amounts;
     const json_t *status; /* of the node, which has joined */
@@ -109,7 +109,7 @@ static enum ctl_exit flush_batch(struct carry *carry)
 }
 
 /* Queues corrections that add `total` to counter `name`, in parts that fit into 32 bits.
- * Each request id is derived from the name, the archived cluster id and the remaining
+ * Each request id is derived from the name, the former cluster id and the remaining
  * amount, so a retry is not counted twice. */
 static enum ctl_exit add_total(struct carry *carry, const char *name, int64_t total)
 {
@@ -166,27 +166,7 @@ static enum ctl_exit add_page(void *arg, const json_t *counters, const char *las
     return code;
 }
 
-/* Sets `positions` to the ends of the streams in the running node's own log. */
-static enum ctl_exit read_held_positions(json_t *positions)
-{
-    struct ctl_node files = {.running = false};
-    char id[ID_HEX + 1];
-    json_t *status;
-
-    if (ctl_node_request(&files, ctl_plain_request("status"), &status) != ERR_OK)
-        return CTL_FAILED;
-    for (const struct stream *s = core_streams(files.look.core)->table; s != NULL;
-         s = s->hh.next) {
-        id_format(&s->end.position.stream, id);
-        json_object_set_new(positions, id,
-                            json_integer((json_int_t)s->end.position.number));
-    }
-    json_decref(status);
-    ctl_node_close(&files);
-    return CTL_OK;
-}
-
-/* Finds how much of the archived log the cluster has, and what to do with the rest. */
+/* Finds how much of the former log the cluster has, and what to do with the rest. */
 static enum ctl_exit prepare(struct carry *carry, json_t *positions, bool locked)
 {
     const struct streams *streams = core_streams(carry->log.ctl.node.look.core);
@@ -199,11 +179,11 @@ static enum ctl_exit prepare(struct carry *carry, json_t *positions, bool locked
         return CTL_FAILED;
     }
     if (strcmp(carry->log.cluster, json_get_text(carry->status, "cluster", "none")) == 0)
-        code = read_held_positions(positions);
+        code = added_positions_of_node(positions);
     if (code == CTL_OK && locked)
         code = added_positions_read(streams, positions);
     if (code == CTL_OK)
-        code = merge_choose_plan(&carry->merge, positions, locked);
+        code = merge_prepare(&carry->merge, positions, locked);
     if (code != CTL_OK || json_object_size(positions) == 0 ||
         carry->merge.plan == MERGE_PLAN_DROP)
         return code;
@@ -227,7 +207,7 @@ static enum ctl_exit add_counters(struct carry *carry, char after[NAME_MAX_BYTES
     return CTL_OK;
 }
 
-/* Adds the part of an archived log that the cluster does not have yet. An interrupted
+/* Adds the part of a former log that the cluster does not have yet. An interrupted
  * run keeps the lock, so that the positions are unchanged when it resumes. */
 static enum ctl_exit add_new_part(struct carry *carry, char after[NAME_MAX_BYTES + 1])
 {
@@ -251,7 +231,7 @@ static enum ctl_exit add_new_part(struct carry *carry, char after[NAME_MAX_BYTES
     return code;
 }
 
-static enum ctl_exit add_archive(const char *dir, struct carry *carry)
+static enum ctl_exit add_former_log(const char *dir, struct carry *carry)
 {
     struct merge *merge = &carry->merge;
     enum ctl_exit code = CTL_FAILED;
@@ -291,6 +271,6 @@ enum ctl_exit ctl_cluster_add_totals(struct ctl *ctl, const json_t *status,
     carry.added = added;
     carry.status = status;
     while (code == CTL_OK && cluster_join_find_marker(dir, carry.marker))
-        code = add_archive(dir, &carry);
+        code = add_former_log(dir, &carry);
     return code;
 }

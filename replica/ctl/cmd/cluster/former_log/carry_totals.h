@@ -17,7 +17,7 @@ struct ctl_cluster_totals {
 };
 enum ctl_exit ctl_cluster_sum_totals(struct ctl *ctl, struct ctl_cluster_totals *totals);
 /* Adds to the cluster's totals those that the node counted before `cluster join --add`,
- * from the logs that the join archived (cluster/join.h), except for what the cluster has
+ * from its former logs (cluster/join.h), except for what the cluster has
  * already (added_positions.h). After --merge, it also merges them (merge.h). Safe to run
  * again after an interruption. */
 enum ctl_exit ctl_cluster_add_totals(struct ctl *ctl, const json_t *status,

@@ -13,57 +13,19 @@
 #include "replica/ctl/cmd/cluster/former_log/merge_gaps.h"
 #include "replica/ctl/cmd/cluster/former_log/merge_notes.h"
 #include "replica/ctl/cmd/cluster/former_log/shared_phones.h"
-#include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/dir/state_dir.h"
 #include "replica/history/carried_event.h"
 
-/* ---- the claim ---- */
-
-/* A claim's value is the id of the log, then also "events=N", and finally CLAIM_DONE. */
-#define CLAIM_KEY_PREFIX "merge-"
-#define CLAIM_DONE       "done"
-enum { CLAIM_KEY_SIZE = sizeof CLAIM_KEY_PREFIX + ID_HEX };
-
-static const char *claim_key(const char *cluster, char key[CLAIM_KEY_SIZE])
-{
-    snprintf(key, CLAIM_KEY_SIZE, CLAIM_KEY_PREFIX "%s", cluster);
-    return key;
-}
-
 static void write_claim(struct merge *m, const char *value)
 {
-    char key[CLAIM_KEY_SIZE];
+    char key[MERGE_CLAIM_KEY_SIZE];
 
     snprintf(m->claim, sizeof m->claim, "%s", value);
     merge_writer_remember(&m->writer, ADDED_POSITIONS_NOTE,
-                          claim_key(m->writer.log->cluster, key), value);
-}
-
-/* Without its cursor, which an operator can reset, a merge cannot be resumed. */
-static bool has_begun(const struct merge *m)
-{
-    return slice_equals(phone_note_field(phone_text(m->claim), ""), m->writer.log->id) &&
-           m->writer.cursor > 0;
+                          merge_claim_key(m->writer.log->cluster, key), value);
 }
 
 /* ---- the plan ---- */
-
-/* The former log may itself have merged a history that the cluster has. */
-static bool check_inherited_claim(void *arg, const json_t *note)
-{
-    struct merge *m = arg;
-    const char *key = json_get_text(note, "of", "");
-    char own[CLAIM_KEY_SIZE], value[PHONE_NOTE_SIZE];
-
-    if (strlen(key) != CLAIM_KEY_SIZE - 1 ||
-        strncmp(key, CLAIM_KEY_PREFIX, strlen(CLAIM_KEY_PREFIX)) != 0)
-        return true;
-    merge_writer_recall(&m->writer, ADDED_POSITIONS_NOTE, key, value);
-    if (*value != '\0' ||
-        strcmp(key, claim_key(json_get_text(m->writer.status, "cluster", ""), own)) == 0)
-        m->plan = MERGE_PLAN_OVERLAP;
-    return true;
-}
 
 /* The cluster's latest check-out begins the open stay, so it must follow the calls of both sites. */
 #define CHECK_OUT_RULE                                                                  \
@@ -94,13 +56,10 @@ static void print_choices(const struct former_log *log)
 /* A merge cannot be undone, and only the operator knows whether two phones 201 are one. */
 static enum ctl_exit check_new_merge(struct merge *m)
 {
-    struct ctl *former = &m->writer.log->ctl;
-    enum ctl_exit code =
-        listing_each(former, "notes", ADDED_POSITIONS_NOTE, check_inherited_claim, m);
     size_t shared = 0;
+    const enum ctl_exit code =
+        shared_phones_find(m->ctl, m->writer.status, m->writer.log, &shared);
 
-    if (code == CTL_OK && m->plan == MERGE_PLAN_MERGE)
-        code = shared_phones_find(m->ctl, m->writer.status, m->writer.log, &shared);
     if (code != CTL_OK || shared == 0)
         return code;
     if (m->ctl->cmdline->option[CTL_OPT_FORCE] != NULL) {
@@ -116,39 +75,88 @@ static enum ctl_exit check_new_merge(struct merge *m)
     return CTL_FAILED;
 }
 
-static enum merge_plan plan_of(const struct merge *m, const json_t *positions)
+static void recall_claim(struct merge_writer *w, const char *key, json_t *claims)
 {
-    const char *const *option = m->ctl->cmdline->option;
+    char value[PHONE_NOTE_SIZE];
 
-    if (has_begun(m))
-        return MERGE_PLAN_MERGE;
-    if (*m->claim != '\0')
-        return MERGE_PLAN_OVERLAP;
-    if (option[CTL_OPT_ADD] != NULL || option[CTL_OPT_DROP] != NULL)
-        return option[CTL_OPT_ADD] != NULL ? MERGE_PLAN_ADD : MERGE_PLAN_DROP;
-    return json_object_size(positions) > 0 ? MERGE_PLAN_OVERLAP : MERGE_PLAN_MERGE;
+    merge_writer_recall(w, ADDED_POSITIONS_NOTE, key, value);
+    if (json_object_set_new(claims, key, json_string_nocheck(value)) != 0) {
+        ctl_complain("out of memory");
+        w->failed = true;
+    }
 }
 
-enum ctl_exit merge_choose_plan(struct merge *m, const json_t *positions, bool locked)
+/* Returns the cluster's claims on the former log's history, and on all that it has merged. */
+static json_t *recall_claims(struct merge_writer *w, json_t *former_claims)
+{
+    char key[MERGE_CLAIM_KEY_SIZE];
+    json_t *claims = json_object();
+
+    recall_claim(w, merge_claim_key(w->log->cluster, key), claims);
+    for (void *at = json_object_iter(former_claims); at != NULL;
+         at = json_object_iter_next(former_claims, at))
+        if (merge_is_claim_key(json_object_iter_key(at)))
+            recall_claim(w, json_object_iter_key(at), claims);
+    return claims;
+}
+
+static bool has_later_data(struct former_log *log, const json_t *positions)
+{
+    struct former_history history;
+    bool found;
+
+    (void)former_log_survey(log, positions, &history);
+    found = history.billed_new.count > 0 || history.has_new_notes;
+    former_history_clear(&history);
+    return found;
+}
+
+static enum merge_plan requested_plan(const struct ctl *ctl)
+{
+    if (ctl->cmdline->option[CTL_OPT_ADD] != NULL)
+        return MERGE_PLAN_ADD;
+    return ctl->cmdline->option[CTL_OPT_DROP] != NULL ? MERGE_PLAN_DROP
+                                                      : MERGE_PLAN_MERGE;
+}
+
+static void read_plan(struct merge *m, const json_t *positions)
 {
     struct merge_writer *w = &m->writer;
-    char key[CLAIM_KEY_SIZE];
+    json_t *former_claims = NULL, *cluster_claims = NULL;
+    struct merge_facts facts = {
+        .is_to_merge = former_log_has_marker(w->log, CLUSTER_JOIN_MERGE_MARKER),
+        .requested = requested_plan(m->ctl),
+        .log_id = w->log->id,
+        .former_cluster = w->log->cluster,
+        .cluster = json_get_text(w->status, "cluster", ""),
+        .shares_blocks = json_object_size(positions) > 0};
 
-    m->plan = MERGE_PLAN_ADD;
-    if (!former_log_has_marker(w->log, CLUSTER_JOIN_MERGE_MARKER))
-        return CTL_OK;
-    merge_writer_recall(w, ADDED_POSITIONS_NOTE, claim_key(w->log->cluster, key),
-                        m->claim);
-    merge_writer_read_cursor(w);
-    m->plan = plan_of(m, positions);
+    if (facts.is_to_merge) {
+        facts.former_claims = former_claims = added_positions_list(&w->log->ctl);
+        w->failed = former_claims == NULL;
+        facts.cluster_claims = cluster_claims = recall_claims(w, former_claims);
+        merge_writer_read_cursor(w);
+        facts.cursor = w->cursor;
+    }
+    snprintf(m->claim, sizeof m->claim, "%s", merge_plan_claim(&facts));
+    facts.has_later_data =
+        strcmp(m->claim, MERGE_CLAIM_DONE) == 0 && has_later_data(w->log, positions);
+    m->plan = merge_plan_choose(&facts);
+    m->has_begun = merge_plan_has_begun(&facts);
+    json_decref(former_claims);
+    json_decref(cluster_claims);
+}
+
+enum ctl_exit merge_prepare(struct merge *m, const json_t *positions, bool locked)
+{
+    read_plan(m, positions);
     if (!locked && m->plan != MERGE_PLAN_ADD && m->plan != MERGE_PLAN_DROP) {
         ctl_complain("cannot merge while a node is down or has format = 4");
         return CTL_FAILED;
     }
-    if (!w->failed && m->plan == MERGE_PLAN_MERGE && !has_begun(m) &&
-        check_new_merge(m) != CTL_OK)
+    if (m->writer.failed)
         return CTL_FAILED;
-    return w->failed ? CTL_FAILED : CTL_OK;
+    return m->plan == MERGE_PLAN_MERGE && !m->has_begun ? check_new_merge(m) : CTL_OK;
 }
 
 /* ---- totals ---- */
@@ -261,15 +269,14 @@ static void warn_of_losses(struct former_log *log)
 static void call_off_merge(struct merge *m, const struct former_history *history)
 {
     struct merge_writer *w = &m->writer;
-    const bool is_done = strcmp(m->claim, CLAIM_DONE) == 0;
+    const bool is_done = strcmp(m->claim, MERGE_CLAIM_DONE) == 0;
 
     /* A run can be killed between its first write and its claim, or just before its end. */
     if (*m->claim == '\0')
         merge_gaps_cancel(w);
     if (w->cursor > 0)
         merge_writer_delete_cursor(w);
-    if (is_done && history->billed_new.count == 0 && !history->has_new_notes) {
-        m->plan = MERGE_PLAN_DONE;
+    if (m->plan == MERGE_PLAN_DONE) {
         merge_gaps_record_locally(w, m->ctl, history, NULL);
         return;
     }
@@ -342,7 +349,7 @@ enum ctl_exit merge_finish(struct merge *m)
     if (m->plan == MERGE_PLAN_MERGE) {
         merge_bills(m);
         merge_notes(w, MERGE_LONG_LISTS, &m->counts);
-        write_claim(m, CLAIM_DONE);
+        write_claim(m, MERGE_CLAIM_DONE);
         merge_writer_delete_cursor(w);
     }
     if (!w->failed && (m->plan == MERGE_PLAN_MERGE || m->plan == MERGE_PLAN_DONE))
