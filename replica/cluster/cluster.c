@@ -62,7 +62,9 @@ static enum err save_roster(void *arg, const struct roster *roster)
 
 static enum err save_invitations(void *arg, const struct invitations *list)
 {
-    (void)arg;
+    struct cluster *c = arg;
+
+    c->may_have_inventory = true;
     return log_if_disk_full(cluster_files_write_invitations(list));
 }
 
@@ -159,6 +161,7 @@ enum err cluster_open(struct cluster *c, const struct key_pair *key, const char 
     c->key = *key;
     c->warden_shm = warden_shm;
     c->must_renumber = access(CLUSTER_JOIN_RENUMBER, F_OK) == 0;
+    c->may_have_inventory = access(INVENTORY_FILE, F_OK) == 0;
     c->membership.config =
         (struct membership_config){.own_key = key->public,
                                    .crypto = &crypto_real,
@@ -171,8 +174,10 @@ enum err cluster_open(struct cluster *c, const struct key_pair *key, const char 
                                    .random = randombytes_buf,
                                    .arg = c};
     snprintf(c->membership.config.name, sizeof c->membership.config.name, "%s", name);
-    c->non_members = (struct non_members){
-        .membership = &c->membership, .crypto = &crypto_real, .key = &c->key};
+    c->non_members = (struct non_members){.membership = &c->membership,
+                                          .crypto = &crypto_real,
+                                          .key = &c->key,
+                                          .read_inventory = cluster_files_read_inventory};
     c->removed_nodes = (struct removed_nodes){.membership = &c->membership, .loop = loop};
     if (err != ERR_OK && err != ERR_NOT_FOUND) {
         log_warn(
@@ -572,11 +577,22 @@ static void list_former_keys(struct cluster *c, uint64_t now_ms)
     }
 }
 
+/* The names of phones in it must not outlast their erasure. */
+static void delete_unused_inventory(struct cluster *c)
+{
+    if (!c->may_have_inventory ||
+        membership_has_open_invitation(&c->membership, NULL, clock_wall_ms() / 1000))
+        return;
+    c->may_have_inventory = false;
+    (void)cluster_files_remove_tree(INVENTORY_FILE);
+}
+
 uint64_t cluster_tick(struct cluster *c, uint64_t now_ms)
 {
     struct node_report report = {.state = ETCD_OTHER};
     uint64_t due_ms;
 
+    delete_unused_inventory(c);
     if (!cluster_has_roster(c) || c->network == NULL)
         return UINT64_MAX;
     if (peers_await_roster(network_peers(c->network)))

@@ -39,10 +39,11 @@ struct cluster {
     struct network *network; /* NULL until cluster_set_network() */
     /* The value of membership.generation at the last cluster_settings(). */
     uint64_t applied_generation;
-    bool started_alone;   /* this process started without a roster */
-    bool certs_current;   /* etcd's TLS files match the roster */
-    bool address_missing; /* see struct node_report */
-    bool join_staged;     /* cluster_join_stage() has succeeded (join.h) */
+    bool started_alone;      /* this process started without a roster */
+    bool certs_current;      /* etcd's TLS files match the roster */
+    bool address_missing;    /* see struct node_report */
+    bool may_have_inventory; /* INVENTORY_FILE may exist */
+    bool join_staged;        /* cluster_join_stage() has succeeded (join.h) */
     /* CLUSTER_JOIN_RENUMBER exists; and this run has started the epoch that it asks for. */
     bool must_renumber, renumbering;
     uint64_t last_tick_ms; /* when cluster_tick() last did its work */

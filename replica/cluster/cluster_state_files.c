@@ -52,6 +52,16 @@ enum err cluster_files_read_proofs(struct admission_proofs *proofs)
     return err != ERR_OK || reader_done(&r) ? err : ERR_MALFORMED;
 }
 
+size_t cluster_files_read_inventory(uint64_t offset, void *bytes, size_t size)
+{
+    const int fd = open(INVENTORY_FILE, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    const ssize_t got = fd >= 0 ? pread(fd, bytes, size, (off_t)offset) : 0;
+
+    if (fd >= 0)
+        close(fd);
+    return got > 0 ? (size_t)got : 0;
+}
+
 enum err cluster_files_write_proofs(const struct admission_proofs *proofs)
 {
     uint8_t bytes[PROOFS_BYTES_MAX];

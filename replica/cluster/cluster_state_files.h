@@ -3,6 +3,7 @@
  *   nodes             the roster (membership/roster.h)
  *   admissions        see membership/admission_proofs.h
  *   invitations       see membership/invitation.h
+ *   inventory         see membership/join_msg.h. tallyctl writes it, and the node deletes it
  *   etcd/roots.pem    root certificates of all live nodes (membership/tls_certificate.h)
  *   etcd/removed.pem  those of removed nodes, used only to probe their etcd members
  *   etcd/own.pem      this node's TLS certificate
@@ -19,6 +20,7 @@
 #include "replica/membership/admission_proofs.h"
 #include "replica/membership/invitation.h"
 
+#define INVENTORY_FILE          "inventory"
 #define ETCD_DIR                "etcd"
 #define ETCD_ROOTS_PATH         ETCD_DIR "/roots.pem"
 #define ETCD_REMOVED_ROOTS_PATH ETCD_DIR "/removed.pem"
@@ -44,6 +46,9 @@ enum err cluster_files_read_invitations(struct invitations *list);
 /* Reads the admission proofs, without verifying them.
  * Errors: those of small_file_read(), and ERR_MALFORMED */
 enum err cluster_files_read_proofs(struct admission_proofs *proofs);
+/* Reads at most `size` bytes of the inventory, and returns their number: 0 at its end, or if it
+ * cannot be read. */
+size_t cluster_files_read_inventory(uint64_t offset, void *bytes, size_t size);
 
 /* The cluster_files_write_*() functions replace their files atomically.
  * Errors: those of state_dir_put() */

@@ -3,10 +3,12 @@
 #include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/log.h"
+#include "common/base/small_file.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/dir/gap_files.h"
 #include "replica/dir/key.h"
@@ -17,6 +19,8 @@ static const char *const stage_files[CLUSTER_JOIN_MODES] = {
     [CLUSTER_JOIN_DROP] = "entry.drop",
     [CLUSTER_JOIN_ADD] = "entry.add",
     [CLUSTER_JOIN_MERGE] = "entry.merge"};
+
+#define STAGED_MARKER "entry." CLUSTER_JOIN_MARKER
 
 enum { PATH_SIZE = CLUSTER_JOIN_MARKER_SIZE, FORMER_LOGS_MAX = 100 };
 
@@ -32,9 +36,12 @@ static void former_dir_name(unsigned number, char name[CLUSTER_JOIN_ARCHIVE_SIZE
 }
 
 enum err cluster_join_stage(const struct roster *roster, const struct public_key *self,
-                            enum cluster_join_mode mode)
+                            enum cluster_join_mode mode, const char *marker)
 {
-    return cluster_files_write_roster(stage_files[mode], roster, self);
+    const enum err err = state_dir_put(STAGED_MARKER, marker, strlen(marker));
+
+    return err == ERR_OK ? cluster_files_write_roster(stage_files[mode], roster, self)
+                         : err;
 }
 
 /* Returns the mode of the join that is saved on disk and awaits completion, or
@@ -133,6 +140,18 @@ static enum err make_former_dir(char dir[CLUSTER_JOIN_ARCHIVE_SIZE])
     return mkdir(dir, 0700) == 0 || errno == EEXIST ? ERR_OK : err_errno("create", dir);
 }
 
+/* A join that version 0.8.0 has staged has no text for the marker. */
+static enum err write_marker(const char *dir)
+{
+    char text[CLUSTER_JOIN_MARKER_TEXT_MAX], path[PATH_SIZE];
+    size_t len = 0;
+    const enum err err = small_file_read(STAGED_MARKER, text, sizeof text, &len);
+
+    if (err != ERR_OK && err != ERR_NOT_FOUND)
+        return err_errno("read", STAGED_MARKER);
+    return state_dir_put(join_path(dir, CLUSTER_JOIN_MARKER, path), text, len);
+}
+
 static enum err keep_as_former_log(enum cluster_join_mode mode)
 {
     char dir[CLUSTER_JOIN_ARCHIVE_SIZE], path[PATH_SIZE];
@@ -149,7 +168,7 @@ static enum err keep_as_former_log(enum cluster_join_mode mode)
         err = mode == CLUSTER_JOIN_MERGE ? state_dir_put(path, "", 0)
                                          : cluster_files_remove_tree(path);
     if (err == ERR_OK && mode != CLUSTER_JOIN_DROP)
-        err = state_dir_put(join_path(dir, CLUSTER_JOIN_MARKER, path), "", 0);
+        err = write_marker(dir);
     if (err == ERR_OK && link(KEY_FILE, join_path(dir, KEY_FILE, path)) != 0 &&
         errno != EEXIST)
         err = err_errno("create", path);
@@ -233,5 +252,7 @@ enum err cluster_join_finish(bool has_blocks)
         err = state_dir_sync(".", ".");
     if (err == ERR_OK && rename(stage_files[mode], ROSTER_FILE) != 0)
         err = err_errno("create", ROSTER_FILE);
+    if (err == ERR_OK)
+        err = cluster_files_remove_tree(STAGED_MARKER);
     return err == ERR_OK ? state_dir_sync(".", ".") : err;
 }

@@ -26,6 +26,7 @@
  * must continue above them. */
 #define CLUSTER_JOIN_RENUMBER      "renumber"
 enum {
+    CLUSTER_JOIN_MARKER_TEXT_MAX = 512,
     CLUSTER_JOIN_ARCHIVE_SIZE = 16,
     CLUSTER_JOIN_MARKER_SIZE = CLUSTER_JOIN_ARCHIVE_SIZE + 32
 };
@@ -56,9 +57,10 @@ enum cluster_join_mode {
 
 /* Stages a join by saving the cluster's roster in a file named after `mode`. `self` is
  * the key that the node joins with: its current key, or the one in CLUSTER_JOIN_NEXT_KEY.
+ * `marker` is the initial text of CLUSTER_JOIN_MARKER, which only tallyctl interprets.
  * Errors: those of state_dir_put() */
 enum err cluster_join_stage(const struct roster *roster, const struct public_key *self,
-                            enum cluster_join_mode mode);
+                            enum cluster_join_mode mode, const char *marker);
 bool cluster_join_is_staged(void);
 /* Recreates the log directory if a crash during a join left the node without one. Call
  * before opening the log. */

@@ -136,8 +136,8 @@
  *       make the list of nodes from tally.conf. "address" is this node's, for a file that leaves it out.
  *   {"do": "apply", "invitation": KEY, "reached": "HOST:PORT", "new_key": BOOLEAN, "empty": BOOLEAN}
  *       "application": LINK_JOIN in hexadecimal, "key": the one in it. "empty": the node will not keep its log.
- *   {"do": "enter", "nodes": TEXT, "key": KEY, "log": "keep", "drop" or "add"}
- *       take this list, as the node with this key (cluster/join.h). */
+ *   {"do": "enter", "nodes": TEXT, "key": KEY, "log": "keep", "drop", "add" or "merge", "marker": TEXT}
+ *       take this list, as the node with this key (cluster/join.h). "marker" is optional. */
 #ifndef REPLICA_CONTROL_CONTROL_H
 #define REPLICA_CONTROL_CONTROL_H
 #include <stdbool.h>

@@ -19,4 +19,12 @@ typedef void exported_quota_fn(void *arg, const struct exported_quota *quota);
 /* Expired records are included, so that their number and order do not depend on the clock. */
 void core_export_quotas(const struct core *core, exported_quota_fn *fn, void *arg);
 
+/* A receipt's id begins with so many bytes of a digest of its request's id and key. */
+enum { RECEIPT_DIGEST_BYTES = 10, RECEIPT_CANDIDATES = 3 };
+
+/* Returns one of the digests that the receipt of a logged correction may have. `candidate` is below
+ * RECEIPT_CANDIDATES, and `of` is the canonical spelling of the key. */
+struct id core_receipt_digest(const struct id *logged_id, uint64_t period,
+                              size_t candidate, struct msg_text of);
+
 #endif

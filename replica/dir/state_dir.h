@@ -9,7 +9,7 @@
  *     member-levels   the formats that the peers can read (dir/member_levels_file.h)
  *     last-backup     the time of the last rotated backup (dir/last_backup.h)
  *     history-cut     why history is shorter than keep-time (dir/history_cut.h)
- *     nodes, admissions, invitations, etcd/   created by tallyctl cluster (cluster/cluster_state_files.h)
+ *     nodes, admissions, invitations, inventory, etcd/   created by tallyctl cluster (cluster/cluster_state_files.h)
  *     log/        segments and checkpoints (FORMAT.md)
  *     ipc/        sockets (common/ipc/ipc.h)
  *     entry.*, old/, renumber   left by a join (cluster/join.h)

@@ -55,6 +55,7 @@ enum link_type {
     LINK_MEMBERSHIP = 12, /* membership/membership_msg.h */
     LINK_RELEASED = 13,   /* peers/peers.h */
     LINK_HISTORY = 14,    /* backfill/message.h */
+    LINK_INVENTORY = 15,  /* membership/join_msg.h */
 };
 
 enum link_verdict {

@@ -31,6 +31,20 @@ bool membership_join_pending(const struct membership *m,
            roster_find(&m->roster, &invitation->invitee.key) == NULL;
 }
 
+bool membership_has_open_invitation(const struct membership *m,
+                                    const struct public_key *key, uint64_t now_s)
+{
+    for (size_t i = 0; i < m->invitations.count && !membership_is_removed(m); i++) {
+        const struct invitation *each = &m->invitations.all[i];
+
+        if ((key == NULL || roster_same_key(&each->key, key)) &&
+            invitation_is_valid(each, now_s, 0) &&
+            (each->used_s == 0 || membership_join_pending(m, each, now_s)))
+            return true;
+    }
+    return false;
+}
+
 /* Adds the nodes whose join is pending to *roster. Skips a pending join from `address`,
  * which is an earlier attempt by the machine that is applying. */
 static void add_pending_joins(const struct membership *m, const char *address,

@@ -4,10 +4,18 @@
  * u8 length followed by its bytes.
  *   LINK_JOIN    key [32], cluster [16], u16 port, name, inviter_address, signature [64]
  *   LINK_ANSWER  u8 verdict, u64 time, name, address; then the roster (roster.h) if the
- *                verdict is ADMISSION_GRANTED */
+ *                verdict is ADMISSION_GRANTED
+ *   LINK_INVENTORY  u64 offset. The response repeats it, followed by the next bytes of the
+ *                inviting node's inventory, or by none at its end.
+ *
+ * An inventory lists the names that a cluster uses, so that a machine with data can compare them
+ * before it joins. `tallyctl cluster invite` writes it, and the node serves it without parsing it.
+ * Versions up to 0.8.0 ignore the request, so a newer one announces it in ADMISSION_FOREIGN. */
 #ifndef REPLICA_MEMBERSHIP_JOIN_MSG_H
 #define REPLICA_MEMBERSHIP_JOIN_MSG_H
 #include "replica/membership/roster.h"
+
+#define JOIN_SERVES_INVENTORY "inventory"
 
 enum {
     JOIN_REQUEST_MAX = 320,                    /* maximum encoded size in bytes */
@@ -45,9 +53,10 @@ enum admission_verdict {
     ADMISSION_GRANTED = 1,
     ADMISSION_USED = 2, /* node `name` at `address` used the invitation at `time_s` */
     ADMISSION_EXPIRED = 3,
-    ADMISSION_KEY_IN_USE = 4,     /* live node `name` has the same key */
-    ADMISSION_REMOVED = 5,        /* the key belongs to removed node `name` */
-    ADMISSION_FOREIGN = 6,        /* the machine has counts from outside this cluster */
+    ADMISSION_KEY_IN_USE = 4, /* live node `name` has the same key */
+    ADMISSION_REMOVED = 5,    /* the key belongs to removed node `name` */
+    /* The machine has counts from outside this cluster. `name` is JOIN_SERVES_INVENTORY or "". */
+    ADMISSION_FOREIGN = 6,
     ADMISSION_ADDRESS_IN_USE = 7, /* node `name` already has `address` */
     ADMISSION_FULL = 8,           /* the roster is full */
     ADMISSION_FAILED = 9,         /* disk error on the inviter, or an unusable address */

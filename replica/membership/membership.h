@@ -153,6 +153,9 @@ void membership_admit(struct membership *m, const struct public_key *invitation,
  * own key but is still allowed to. */
 bool membership_join_pending(const struct membership *m,
                              const struct invitation *invitation, uint64_t now_s);
+/* Returns true if the invitation with this key, or any one if `key` is NULL, can still admit a machine. */
+bool membership_has_open_invitation(const struct membership *m,
+                                    const struct public_key *key, uint64_t now_s);
 /* Call when a node has authenticated with `key`. If that node's join is pending, this
  * completes the join by adding the node to the roster.
  * Errors: those of save_roster() */

@@ -95,8 +95,29 @@ static bool handle_join_request(struct non_members *nm, struct link *link,
         return false;
     membership_admit(nm->membership, invitation, &request, msg->host, &msg->cluster,
                      msg->now.wall_s, &response);
+    if (response.verdict == ADMISSION_FOREIGN && nm->read_inventory != NULL)
+        memcpy(response.name, JOIN_SERVES_INVENTORY, sizeof JOIN_SERVES_INVENTORY);
     join_msg_write_response(&response, &w);
     send_response(link, msg, LINK_ANSWER, &w);
+    return true;
+}
+
+static bool handle_inventory_request(struct non_members *nm, struct link *link,
+                                     const struct public_key *invitation,
+                                     const struct link_message *opened,
+                                     const struct non_member_message *msg)
+{
+    uint8_t bytes[JOIN_RESPONSE_MAX];
+    struct writer w = writer_of(bytes, sizeof bytes);
+    struct reader r = reader_of(opened->payload, opened->len);
+    const uint64_t offset = read_u64(&r);
+
+    if (!reader_done(&r) || nm->read_inventory == NULL)
+        return false;
+    write_u64(&w, offset);
+    if (membership_has_open_invitation(nm->membership, invitation, msg->now.wall_s))
+        w.len += nm->read_inventory(offset, bytes + w.len, sizeof bytes - w.len);
+    send_response(link, msg, LINK_INVENTORY, &w);
     return true;
 }
 
@@ -147,7 +168,9 @@ bool non_members_receive(struct non_members *nm, const struct non_member_message
     if (kind == REMOVED && verdict != LINK_STALE && link_up(link))
         send_removal_notice(nm, link, &key, msg);
     if (kind == INVITED && verdict == LINK_TAKEN)
-        return handle_join_request(nm, link, &key, &opened, msg);
+        return opened.type == LINK_INVENTORY
+                   ? handle_inventory_request(nm, link, &key, &opened, msg)
+                   : handle_join_request(nm, link, &key, &opened, msg);
     return verdict != LINK_STALE;
 }
 

@@ -1,6 +1,6 @@
 /* replica/membership/non_members_protocol.h: Handles messages on the peer port from senders that
  * are not peers. No I/O.
- *   holder of an invitation  may send a join request, and gets a response
+ *   holder of an invitation  may send a join request, or read the inventory
  *   node with pending join   becomes a peer with its first authentic message
  *   removed node             is notified of its removal, which it may have missed
  *   unknown member           may introduce itself with a proof of its admission
@@ -17,6 +17,8 @@ struct non_members {
     struct membership *membership;
     const struct crypto *crypto;
     const struct key_pair *key;
+    /* Optional: reads at most `size` bytes of the inventory, and returns their number. */
+    size_t (*read_inventory)(uint64_t offset, void *bytes, size_t size);
     struct link *link[NON_MEMBERS_MAX];
     size_t next; /* index in link[] for the next new link; wraps around */
 };

@@ -1,5 +1,8 @@
 """Two offices, each with a real Asterisk and its own node, become a cluster with `tallyctl cluster join --merge`."""
 
+import collections
+
+from support.asterisk.freepbx_office import FreepbxOffice
 from support.asterisk.metered_office import number_on, reported
 from support.asterisk.rules_office import FORBIDDEN, PlainOffice
 from support.asterisk.softphones import OK
@@ -53,3 +56,64 @@ class MergedSites(MergeTest):
             self.assertEqual([(stay["to_bill"], stay["incomplete"]) for stay in rows(node, "stays 101")],
                              [(0, False), (2, False), (1, False)])
             self.assertEqual(reported(node, "minutes"), {"101": 3, "103": 1, "104": 2, "201": 1})
+
+
+class SameExtensions(MergeTest):
+    """Both sites have a prepaid 101, a locked 102 and a guest in 103. The steps are those of cluster.md."""
+
+    RULES = {"TALLY_MONTHLY_MINUTES": "100", "TALLY_PREPAID": "101"}
+
+    def asterisk(self, office_type, node):
+        office = office_type(17)
+        self.addCleanup(office.close)
+        office.start().use(node, **self.RULES)
+        return office
+
+    def talk(self, office, prefix, **paths):
+        """Adds each call that the carrier has answered to the ledger. None lasts a minute."""
+        for path, phone in paths.items():
+            dialog = getattr(office, path)(phone, number_on(0))
+            self.ledger[prefix + phone] += int(dialog.hang_up().duration) // 60 + 1
+        office.ami.cli("channel request hangup all")
+        office.wait_idle()
+
+    def assertRefused(self, office, *phones):
+        dialed, calls = office.carrier_calls(), [office[phone].call(number_on(0)) for phone in phones]
+        self.assertEqual(([call.result() for call in calls], office.carrier_calls()), ([FORBIDDEN] * len(phones), dialed))
+
+    def test_each_phone_keeps_its_credit_lock_stay_and_month(self):
+        nodes = head, branch = self.site("head"), self.site("branch")
+        at_head, at_branch = self.asterisk(PlainOffice, head), self.asterisk(FreepbxOffice, branch)
+        self.ledger, payment = collections.Counter(), "add prepaid -10 --per none --id p1 --reason paid --of".split()
+        for node, office, prefix in (head, at_head, ""), (branch, at_branch, "b-"):
+            self.talk(office, prefix, direct="103")
+            for command in (*payment, "101"), ("lock", "102", "--force"), ("check-out", "103"):
+                node.ctl(*command)
+            self.talk(office, prefix, forwarded="101", transferred_outward="103")
+        self.talk(at_branch, "b-", call_forward="103")
+        self.assertIn("a phone 101", self.join(branch, head, "--merge", code=1))
+
+        at_branch.use(branch, **self.RULES | {"TALLY_SITE": "b-", "TALLY_PREPAID": "101,102"})
+        self.assertRefused(at_branch, "101", "102")
+        self.talk(at_branch, "b-", direct="103")
+        self.join(branch, head, "--merge", "--prefix", "b-")
+        at_branch.use(branch, **self.RULES, TALLY_SITE="b-")
+
+        self.talk(at_head, "", transferred_blindly="101", forwarded="103")
+        self.talk(at_branch, "b-", transferred_blindly="101", forwarded="103")
+        self.talk(at_branch, "b-", call_forward="101", transferred_attended="103")
+        self.assertRefused(at_head, "102")
+        head.ctl("unlock", "102")
+        wait_in_sync(*nodes)
+        self.assertRefused(at_branch, "102")
+        self.talk(at_head, "", direct="102")
+        for node, phone in (head, "b-101"), (branch, "101"):
+            node.ctl(*payment, phone)
+        wait_in_sync(*nodes)
+        for node in nodes:
+            self.assertEqual(reported(node, "minutes"), self.ledger)
+            self.assertEqual({row["of"]: row["total"] for row in rows(node, "quotas prepaid")},
+                             {phone: self.ledger[phone] - 10 for phone in ("101", "b-101")})
+            for phone in "103", "b-103":
+                self.assertEqual([(stay["to_bill"], stay["incomplete"]) for stay in rows(node, f"stays {phone}")],
+                                 [(self.ledger[phone] - 1, False), (1, False)])

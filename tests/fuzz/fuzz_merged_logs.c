@@ -1,8 +1,11 @@
-/* tests/fuzz/fuzz_merged_logs.c: Fuzzes the parsers of carried events and of the notes about
- * unmerged usage. What they accept must survive being written and parsed again. */
+/* tests/fuzz/fuzz_merged_logs.c: Fuzzes the parsers of carried events, of the notes about
+ * unmerged usage, and of a former log's marker. What they accept must survive being written and
+ * parsed again. The input is also compared as the inventory of an inviting node. */
 #include <assert.h>
 #include <string.h>
 
+#include "replica/ctl/cmd/cluster/former_log/comparison.h"
+#include "replica/ctl/cmd/cluster/former_log/join_marker.h"
 #include "replica/history/carried_event.h"
 #include "replica/history/unmerged.h"
 
@@ -41,6 +44,35 @@ static void check_gap(struct msg_text text)
             strcmp(first.quota, second.quota) == 0));
 }
 
+static void check_marker(const char *bytes, size_t len)
+{
+    char text[JOIN_MARKER_TEXT_SIZE];
+    struct join_marker marker;
+
+    if (join_marker_parse(bytes, len, &marker))
+        assert(join_marker_format(&marker, text) == len);
+}
+
+static void compare_inventory(const char *bytes, size_t len)
+{
+    json_t *cluster = json_loadb(bytes, len, 0, NULL), *own;
+    struct site_phones phones = {.country = 49};
+    size_t shared = 0;
+
+    if (cluster == NULL)
+        return;
+    own = json_pack("{s:{s:b}, s:{s:i, s:[i, i], s:i}}", "limit", "trunk1", 1, "settings",
+                    "country", 49, "utc_offsets", 60, 120, "keep_ms", 3600000);
+    (void)site_phones_add(&phones, phone_text("201"));
+    (void)comparison_print(&(struct comparison){own, cluster, &phones, "b-", "b-"},
+                           &shared);
+    assert(shared == 0 || json_object_size(json_object_get(cluster, "phone")) > 0);
+    (void)comparison_uses_prefix(cluster, "b-");
+    site_phones_clear(&phones);
+    json_decref(own);
+    json_decref(cluster);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct msg_text text = {(const char *)data, (uint8_t)size};
@@ -49,5 +81,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_event(text);
         check_gap(text);
     }
+    check_marker(text.bytes, size);
+    compare_inventory(text.bytes, size);
     return 0;
 }

@@ -5,7 +5,7 @@ import re
 import subprocess
 from pathlib import Path
 
-from support.harness import BIN, TALLYCTL, call
+from support.harness import BIN, call, eventually
 from support.phones import dial_out
 from support.timed_nodes import TimedNode, TimedTest
 
@@ -14,8 +14,8 @@ PAYMENT = "add prepaid -500 --of 405 --per none --id payment-1 --reason paid".sp
 BARRED_NUMBER = "09005550100"
 
 
-def dial(node: TimedNode, phone: str, minutes: int = 1, number: str = "0305550100") -> str:
-    return dial_out(node, phone, RULES, minutes, number)
+def dial(node: TimedNode, phone: str, minutes: int = 1, number: str = "0305550100", site: str = "") -> str:
+    return dial_out(node, phone, RULES | {"SITE": site}, minutes, number)
 
 
 def rows(node: TimedNode, command: str) -> list[dict]:
@@ -46,11 +46,30 @@ def reconfigure(node: TimedNode, old: str, new: str) -> None:
     node.start()
 
 
+def retire_log(*nodes: TimedNode) -> None:
+    """Moves all calls so far out of the live log, so that they are retained or archived."""
+    ends = {node: node.status()["log"]["end"] for node in nodes}
+
+    def is_retired() -> bool:
+        nodes[0].log_other_traffic(1000)
+        for node in nodes:
+            node.ctl("checkpoint")
+        return all(node.status()["log"]["first"] > end for node, end in ends.items())
+    eventually(is_retired, 90, "the calls have left the live log")
+
+
+def damage(path: Path) -> None:
+    with open(path, "r+b") as file:
+        file.seek(200)
+        file.write(b"damage")
+
+
 def start_doomed_merge(node: TimedNode, fatal_batch: float, *invitation: str) -> subprocess.Popen:
     """Starts a command that is killed before it sends that batch of requests."""
     env = dict(node.env, KILL_AT_BATCH=str(int(fatal_batch)),
                LD_PRELOAD=f"{node.env['LD_PRELOAD']} {BIN}/kill_at_batch.so")
-    return subprocess.Popen([TALLYCTL, "-c", node.conf, "cluster", "join", "--no-install", "--merge", *invitation],
+    return subprocess.Popen([f"{node.programs}/tallyctl", "-c", node.conf, "cluster", "join", "--no-install", "--merge",
+                             *invitation],
                             env=env, stdin=subprocess.DEVNULL)
 
 
@@ -72,6 +91,13 @@ class MergeTest(TimedTest):
     def site(self, name: str, more: str = "") -> TimedNode:
         return self.timed_node(name, more, "country = 49")
 
+    def archiving_site(self, name: str, more: str = "") -> TimedNode:
+        archive = Path(self.folder, f"{name}-archive")
+        archive.mkdir()
+        node = self.site(name, f"[log]\narchive = {archive}\n{more}")
+        node.archive = archive
+        return node
+
     def stock(self, office: TimedNode, branch: TimedNode) -> None:
         """Each site gets 60 minutes. The branch also bars a prefix, locks 403, and leaves 405 a credit of 480."""
         dial(office, "201", 60)
@@ -86,10 +112,14 @@ class MergeTest(TimedTest):
         self.stock(office, branch)
         return office, branch
 
-    def join(self, node: TimedNode, member: TimedNode | None, *options: str, code: int = 0) -> str:
-        """Returns the output. Without a member, the command gets no token."""
-        done = node.ctl(
-            "cluster", "join", *(member.invite() if member else ()), "--no-install", *options, check=False)
+    def join(self, node: TimedNode, member: TimedNode | None, *options: str, code: int = 0,
+             compares: bool = True) -> str:
+        """Returns the output. Without a member, the command gets no token.
+        Unless it `compares`, the member has no names to offer, so phones are compared only after the join."""
+        invitation = member.invite() if member else ()
+        if not compares:
+            Path(member.file("inventory")).unlink()
+        done = node.ctl("cluster", "join", *invitation, "--no-install", *options, check=False)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return " ".join((done.stdout + done.stderr).split())
 

@@ -36,9 +36,12 @@ def causes(node, phone):
 def dial_out(node, phone, settings, minutes=1, number="0305550100"):
     """Sends the requests of tally-rules for one call, and returns "allowed" or the cause of its refusal.
     `settings` has the global variables without TALLY_."""
+    site = settings.get("SITE")
+    phone, prefix = (site + phone, [f"site={site}"]) if site else (phone, [])
+
     def ask(request):
         result = Call()
-        with Caller(node, request, (f"phone={phone}", "route=national", f"dialed={number}")) as caller:
+        with Caller(node, request, (f"phone={phone}", *prefix, "route=national", f"dialed={number}")) as caller:
             while (command := caller.command()) is not None:
                 result.heard(command)
                 values = "".join(settings.get(name, "") + "|" for name in re.findall(r"\$\{TALLY_(\w+)\}\|", command))

@@ -469,6 +469,7 @@ static json_t *do_enter(const struct control_view *view, const json_t *json)
            strcmp(modes[mode], string_member(json, "log")) != 0)
         mode++;
     if (mode == CLUSTER_JOIN_MODES ||
+        strlen(string_member(json, "marker")) > CLUSTER_JOIN_MARKER_TEXT_MAX ||
         !line_fields_parse_key(string_member(json, "key"), &self) ||
         roster_read(nodes, strlen(nodes), &roster, NULL) != ERR_OK ||
         !roster_is_live(&roster, &self) || !cluster_keys_valid(&roster))
@@ -488,7 +489,7 @@ static json_t *do_enter(const struct control_view *view, const json_t *json)
                              "wrote this node's log: use --drop");
     } else {
         repeat_own_removal(c, &self, &roster);
-        err = cluster_join_stage(&roster, &self, mode);
+        err = cluster_join_stage(&roster, &self, mode, string_member(json, "marker"));
         c->join_staged = err == ERR_OK;
     }
     return err == ERR_OK ? json_object() : save_error_response(err);
@@ -507,4 +508,4 @@ const struct control_request control_apply_request = {
     .handler = do_apply,
     .members = {"invitation", "reached", "new_key", "empty"}};
 const struct control_request control_enter_request = {
-    .name = "enter", .handler = do_enter, .members = {"nodes", "key", "log"}};
+    .name = "enter", .handler = do_enter, .members = {"nodes", "key", "log", "marker"}};

@@ -278,20 +278,29 @@ static int status_commits(json_t *status, const struct times *commits)
     return json_object_set_new(status, "commit_times", control_json_times(commits));
 }
 
-static int status_settings(json_t *status)
+static json_t *json_utc_offsets(const struct cluster *c)
+{
+    const struct node_settings own = c != NULL && c->read_settings != NULL
+                                         ? c->read_settings()
+                                         : (struct node_settings){0};
+
+    return own.known ? json_pack("[i, i]", own.utc_offsets[0], own.utc_offsets[1]) : NULL;
+}
+
+static int status_settings(json_t *status, const struct cluster *c)
 {
     struct control_settings settings;
 
     if (!control_settings_read(&settings))
         return 0;
-    return json_object_set_new(status, "settings",
-                               json_pack("{s:o, s:i, s:o, s:b}", "counters",
-                                         control_json_u64(settings.max_counters),
-                                         "country", (int)settings.country, "waiting",
-                                         settings.needs_restart[0] != '\0'
-                                             ? json_string(settings.needs_restart)
-                                             : json_null(),
-                                         "refused", settings.reload_failed));
+    return json_object_set_new(
+        status, "settings",
+        json_pack("{s:o, s:i, s:o*, s:o, s:b}", "counters",
+                  control_json_u64(settings.max_counters), "country",
+                  (int)settings.country, "utc_offsets", json_utc_offsets(c), "waiting",
+                  settings.needs_restart[0] != '\0' ? json_string(settings.needs_restart)
+                                                    : json_null(),
+                  "refused", settings.reload_failed));
 }
 
 static json_t *json_log(const struct node_figures *f)
@@ -398,7 +407,7 @@ static json_t *do_status(const struct control_view *view, const json_t *json)
                             json_boolean(f->checkpoint_postponed)) != 0 ||
         json_object_set_new(status, "limits", json_limits(view->core)) != 0 ||
         json_object_set_new(status, "asterisks", json_asterisks(view->core)) != 0 ||
-        (view->node != NULL && status_settings(status) != 0) ||
+        (view->node != NULL && status_settings(status, view->about.cluster) != 0) ||
         status_listeners_add(status) != 0 ||
         status_commits(status, view->about.commits) != 0) {
         json_decref(status);

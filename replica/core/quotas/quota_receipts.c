@@ -16,11 +16,28 @@
 #include "common/request/key.h"
 #include "replica/block/mutant.h"
 #include "replica/core/internal.h"
-
-enum { DIGEST_BYTES = 10 }; /* of a receipt's id */
+#include "replica/core/quota_export.h"
 
 static const struct msg_text reserved_key = {QUOTA_RECEIPTS_KEY,
                                              sizeof QUOTA_RECEIPTS_KEY - 1};
+
+static struct id receipt_digest(const struct id *request_id, struct msg_text of)
+{
+    return id_of_text((const char *)request_id->byte, ID_BYTES,
+                      of.len > 0 ? of.bytes : "", of.len);
+}
+
+/* The logged id is that of the request, or is derived from it and the period. Deriving again
+ * restores it. */
+struct id core_receipt_digest(const struct id *logged_id, uint64_t period,
+                              size_t candidate, struct msg_text of)
+{
+    const struct id ids[RECEIPT_CANDIDATES] = {*logged_id,
+                                               quota_derive_id(logged_id, period),
+                                               quota_derive_id(logged_id, QUOTA_LEGACY)};
+
+    return receipt_digest(&ids[candidate], of);
+}
 
 /* One id may correct several keys and periods. A receipt's id is therefore a hash of the
  * correction's id and key, followed by the period, which fits into the remaining bytes. */
@@ -31,12 +48,11 @@ static struct quota_key receipt_key(const struct msg_request *request,
     const struct msg_text of = s != NULL ? (struct msg_text){s->key[s->canonical].bytes,
                                                              s->key[s->canonical].len}
                                          : request->of;
-    struct id id =
-        id_of_text((const char *)request_id->byte, ID_BYTES, of.len > 0 ? of.bytes : "",
-                   MUTANT(quota_share_receipts) ? 0 : of.len);
+    struct id id = receipt_digest(
+        request_id, MUTANT(quota_share_receipts) ? (struct msg_text){0} : of);
     struct msg_request reserved = *request;
 
-    for (size_t i = DIGEST_BYTES; i < ID_BYTES; i++, period >>= 8)
+    for (size_t i = RECEIPT_DIGEST_BYTES; i < ID_BYTES; i++, period >>= 8)
         id.byte[i] = (uint8_t)period;
     reserved.of = reserved_key;
     return quota_key_of(&reserved, &id);
@@ -56,7 +72,7 @@ static struct quota_receipt find_by_id(const struct core *core,
     r.is_pending = core_gathers(core, &id);
     r.stored = quota_find_by_prefix(
         quota_index_find(quotas_index(core), r.key.bytes, r.key.prefix_len), &id,
-        any_period ? DIGEST_BYTES : ID_BYTES);
+        any_period ? RECEIPT_DIGEST_BYTES : ID_BYTES);
     if (r.stored != NULL && !quota_receipt_has_expired(core, r.stored, core_wall(core)))
         r.original = r.stored;
     return r;
@@ -81,8 +97,8 @@ struct quota_receipt quota_receipt_find(const struct core *core,
         return own;
     own.original = other.original;
     /* The copy belongs to the period of the original. */
-    memcpy(own.key.bytes + own.key.prefix_len + DIGEST_BYTES,
-           own.original->id.byte + DIGEST_BYTES, ID_BYTES - DIGEST_BYTES);
+    memcpy(own.key.bytes + own.key.prefix_len + RECEIPT_DIGEST_BYTES,
+           own.original->id.byte + RECEIPT_DIGEST_BYTES, ID_BYTES - RECEIPT_DIGEST_BYTES);
     return own;
 }
 

@@ -63,13 +63,29 @@ static const struct {
 enum { ABBREVIATIONS = sizeof abbreviations / sizeof abbreviations[0] };
 enum { LONGS_SIZE = CTL_OPTIONS_MAX + ABBREVIATIONS + 1 }; /* with the terminator */
 
-static void make_tables(struct option longs[LONGS_SIZE],
+/* Only `cluster join` has --prefix. For the other commands, that word abbreviates --prefixes,
+ * which takes no value. */
+static bool is_cluster_join(int argc, char **argv)
+{
+    bool has_cluster = false;
+
+    for (int i = 1; i < argc; i++) {
+        if (has_cluster && strcmp(argv[i], "join") == 0)
+            return true;
+        has_cluster |= strcmp(argv[i], "cluster") == 0;
+    }
+    return false;
+}
+
+static void make_tables(bool has_prefix, struct option longs[LONGS_SIZE],
                         char letters[2 * CTL_OPTIONS_MAX + 2])
 {
     *letters++ = ':'; /* a missing value is told apart from an unknown option */
     for (int i = 0; ctl_option_row(i) != NULL; i++) {
         const struct ctl_option_row *row = ctl_option_row(i);
 
+        if (i == CTL_OPT_PREFIX && !has_prefix)
+            continue;
         *longs++ = (struct option){row->name, argument_kind(row), NULL, LONG_BASE + i};
         for (int a = 0; a < ABBREVIATIONS; a++)
             if (strcmp(abbreviations[a].option, row->name) == 0)
@@ -217,7 +233,7 @@ bool ctl_cmdline_parse(int argc, char **argv, struct ctl_cmdline *cmdline, char 
     argc -= negative; /* getopt does not see it */
     *cmdline = (struct ctl_cmdline){.command = NULL};
     *error = '\0';
-    make_tables(longs, letters);
+    make_tables(is_cluster_join(argc, argv), longs, letters);
     opterr = 0;
     optind = 0; /* begin anew: a test calls this several times */
     while ((got = getopt_long(argc, argv, letters, longs, NULL)) != -1) {

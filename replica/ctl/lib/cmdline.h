@@ -84,6 +84,7 @@ struct ctl_option_row {
     X(LAN, "lan", 0, NULL, NULL)                                \
     X(ADD, "add", 0, NULL, NULL)                                \
     X(MERGE, "merge", 0, NULL, NULL)                            \
+    X(PREFIX, "prefix", 0, "PREFIX", NULL)                      \
     X(DROP, "drop", 0, NULL, NULL)                              \
     X(FORCE, "force", 0, NULL, NULL)                            \
     X(NO_INSTALL, "no-install", 0, NULL, NULL)                  \

@@ -83,7 +83,7 @@ class Contents(MergeTest):
         for text in ('mode stays "office"; this node had "branch"', '305550199 stays "office"', 'night is now "on"',
                      "phone 201 stays locked", "phone 202 stays locked"):
             self.assertIn(text, said)
-        self.assertNotIn("same", said)
+        self.assertNotIn("same stays", said)
         self.assertEqual((dial(branch, "201"), dial(branch, "202"), rows(branch, "notes mode")[0]["value"]),
                          ("locked", "locked", "office"))
 
@@ -142,7 +142,8 @@ class Choice(MergeTest):
     def stopped_by_shared_phone(self):
         office, branch = self.sites()
         branch.use("minutes", "201", 3)
-        self.assertRegex(self.join(branch, office, "--merge", code=1), "phone 201.*not in force.*--force.*--add")
+        self.assertRegex(self.join(branch, office, "--merge", code=1, compares=False),
+                         "phone 201.*not in force.*--force.*--add")
         self.assertRegex(branch.problems(), "merge is unfinished.*tallyctl cluster join --merge")
         self.assertEqual((bill(branch)[1], rows(office, "notes barred"), credit(office)), (4, [], 0))
         return office, branch
@@ -167,7 +168,7 @@ class Choice(MergeTest):
         shop = self.site("shop")
         shop.use("minutes", "201", 1)
         shop.ctl("count", "tickets")
-        self.join(shop, office, "--merge", code=1)
+        self.join(shop, office, "--merge", code=1, compares=False)
         self.join(shop, None, "--drop")
         wait_in_sync(office, branch, shop)
         self.assertEqual((bill(office), bill(shop), rows(office, "counters")), ((60, 0), (60, 4), []))
@@ -267,7 +268,7 @@ class Obstacles(MergeTest, FullDiskTest):
         self.stock(office, branch)
         import_list(branch, "blacklist", 14000, "x" * 240)
         branch.ctl("phone", "201", "--calls", "9", "--force")
-        self.join(branch, office, "--merge", code=1)
+        self.join(branch, office, "--merge", code=1, compares=False)
         filler = self.fill(disk)
         os.truncate(filler, os.path.getsize(filler) - 100000)
         self.assertRegex(self.join(branch, None, "--merge", "--force", code=1), "disk is full.*resume")

@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 from support.harness import call, eventually
-from support.merging_sites import MergeTest, bill, credit, next_fatal_batch, progress_of, rows, start_doomed_merge
+from support.merging_sites import (MergeTest, bill, credit, damage, next_fatal_batch, progress_of, retire_log, rows,
+                                   start_doomed_merge)
 from support.shifted_clock import DAY, files_with
 from support.timed_nodes import wait_in_sync
 
@@ -17,26 +18,8 @@ pytestmark = pytest.mark.slow
 NUMBER = "12025550142"
 
 
-def retire_log(*nodes):
-    """Moves all calls so far out of the live log, so that a new node has to fetch them."""
-    ends = {node: node.status()["log"]["end"] for node in nodes}
-
-    def is_retired():
-        nodes[0].log_other_traffic(1000)
-        for node in nodes:
-            node.ctl("checkpoint")
-        return all(node.status()["log"]["first"] > end for node, end in ends.items())
-    eventually(is_retired, 90, "the calls are in retained segments")
-
-
 def oldest_segment(log):
     return min(Path(log).glob("*.old"))
-
-
-def damage(path):
-    with open(path, "r+b") as file:
-        file.seek(200)
-        file.write(b"damage")
 
 
 class History(MergeTest):
@@ -60,7 +43,8 @@ class History(MergeTest):
         self.clock.elapse(30 * DAY)
         retire_log(office)
         branch.use("minutes", "401", 40)
-        self.assertIn("have a phone 401", self.join(branch, office, "--merge", code=1))
+        for compares in True, False:
+            self.assertIn("have a phone 401", self.join(branch, office, "--merge", code=1, compares=compares))
 
     def test_a_bill_warns_of_unbilled_calls_long_before_a_merged_check_out(self):
         office, branch = self.site("office"), self.site("branch")
@@ -97,8 +81,9 @@ class History(MergeTest):
         office, branch = self.sites_with_a_retained_segment()
         damage(oldest_segment(branch.file("log")))
         self.assertIn("move that file away", self.join(branch, office, "--merge", code=1))
-        oldest_segment(branch.file("old", "log")).unlink()
-        self.assertIn("lacked calls", self.join(branch, None, "--merge"))
+        self.assertEqual((credit(branch), branch.status()["nodes"]), (480, None))
+        oldest_segment(branch.file("log")).unlink()
+        self.assertIn("lacked calls", self.join(branch, office, "--merge"))
         wait_in_sync(office, branch)
         self.assertEqual((bill(office), bill(office, "--since", "1d"), credit(office)), ((65, 4), (5, 0), 480))
 

@@ -26,8 +26,9 @@ class SharedPhones(MergeTest):
         self.clock.elapse(30 * DAY)
         branch.use("minutes", "402", 1)
         office.use("minutes", "403", 1)
-        said = self.join(branch, office, "--merge", code=1)
-        self.assertCountEqual(re.findall(r"have a phone (\S+)", said), ("401", "402", "403", "Desk"))
+        for compares in True, False:
+            said = self.join(branch, office, "--merge", code=1, compares=compares)
+            self.assertCountEqual(re.findall(r"have a phone (\S+)", said), ("401", "402", "403", "Desk"))
         self.assertEqual(owed(office, "401"), 5)
 
     def occupied_rooms(self):
@@ -87,7 +88,7 @@ class SharedPhones(MergeTest):
 
     def test_the_steps_that_a_stopped_merge_prints_bill_each_guest_once(self):
         office, branch = self.occupied_rooms()
-        said = self.join(branch, office, "--merge", code=1)
+        said = self.join(branch, office, "--merge", code=1, compares=False)
         self.assertRegex(said, f"{ORDER}.*stays PHONE.*check-out PHONE.*--force.*check-out PHONE")
         command, = re.findall(r"tallyctl (-d \S+ stays) PHONE", said)
         stays = run(TALLYCTL, "--json", *command.split(), "401", env=branch.env).stdout

@@ -9,27 +9,27 @@ import time
 import pytest
 
 from support.harness import CallerThreads, call, eventually, seconds
-from support.merging_sites import MergeTest, import_list, next_fatal_batch, progress_of, rows, start_doomed_merge
+from support.merging_sites import (MergeTest, import_list, next_fatal_batch, progress_of, retire_log, rows,
+                                   start_doomed_merge)
 from support.reports import sums
 from support.shifted_clock import DAY, HOUR
 from support.timed_nodes import NOVEMBER, wait_in_sync
 
 pytestmark = [pytest.mark.slow, pytest.mark.long]
 
-FLOORS = {"office": "20", "branch": "40"}
 Usage = collections.namedtuple("Usage", "time quota phone amount")
 
 
 class Calls(CallerThreads):
     """Repeats each call under its id until a node has counted it."""
 
-    def __init__(self, nodes, clock):
+    def __init__(self, nodes, clock, name_of):
         super().__init__(nodes, 0.05)
-        self.clock, self.ledger, self.ids = clock, [], itertools.count()
+        self.clock, self.name_of, self.ledger, self.ids = clock, name_of, [], itertools.count()
 
     def place_call(self, node):
         serial = next(self.ids)
-        usage = Usage(self.clock.now(), "minutes", f"{FLOORS[node.name]}{serial % 7}", 1 + serial % 5)
+        usage = Usage(self.clock.now(), "minutes", self.name_of(node, serial % 7), 1 + serial % 5)
 
         def is_counted():
             with contextlib.suppress(OSError):
@@ -42,18 +42,29 @@ class Calls(CallerThreads):
 
 
 class Kills(MergeTest):
+    """The sites have different phones, and no archive."""
+
+    floors, prefix, has_archive = {"office": "20", "branch": "40"}, "", False
+
+    def name_of(self, node, room):
+        """Returns a phone's name after the merge."""
+        return f"{self.prefix * (node.name == 'branch')}{self.floors[node.name]}{room}"
+
     def live(self, node):
         """Gives a site one random day."""
         for _ in range(random.randint(100, 200) if node.name == "branch" else 20):
-            phone, amount = f"{FLOORS[node.name]}{random.randrange(7)}", random.randint(1, 30)
+            phone, amount = self.name_of(node, random.randrange(7)), random.randint(1, 30)
+            local = phone.removeprefix(self.prefix)
             quota, = random.choices(["minutes", "prepaid", None], [30, 8, 1])
             if quota is None:
-                self.payments.append(f"add prepaid -{amount} --of {phone} --per none --reason paid "
-                                     f"--id payment-{len(self.payments)}".split())
-                node.ctl(*self.payments[-1])
+                # Both sites number their payments of a room alike.
+                self.paid[phone] += 1
+                payment = f"add prepaid -{amount} --per none --reason paid --id payment-{self.paid[phone]} --of".split()
+                node.ctl(*payment, local)
+                self.payments.append([*payment, phone])
                 self.credit[phone] += amount
                 continue
-            call(node, "count", (quota, f"of={phone}", f"by={amount}", *["per=month"] * (quota == "minutes")))
+            call(node, "count", (quota, f"of={local}", f"by={amount}", *["per=month"] * (quota == "minutes")))
             self.ledger.append(Usage(self.clock.now(), quota, phone, amount))
             self.credit[phone] -= amount * (quota == "prepaid")
         node.ctl("count", "tickets")
@@ -80,20 +91,24 @@ class Kills(MergeTest):
         return not branch.status()["nodes"]["to_merge"]
 
     def test_each_bill_equals_the_ledger_or_exits_with_4(self):
-        nodes = office, branch = self.site("office"), self.site("branch")
-        self.ledger, self.payments, self.credit = [], [], collections.Counter()
+        nodes = office, branch = self.site("office"), (self.archiving_site if self.has_archive else self.site)("branch")
+        self.ledger, self.payments, self.credit, self.paid = [], [], collections.Counter(), collections.Counter()
         for days in 15, 5, 5, 5, 5:
             self.clock.elapse(days * DAY)
             for node in nodes:
                 self.live(node)
+            if self.has_archive and (days == 15 or random.random() < 0.5):
+                retire_log(branch)
         lists = {"barred": random.randint(1, 900), "blacklist": random.randint(5001, 5100)}
         for name, entries in lists.items():
             import_list(branch, name, entries)
         self.clock.elapse(2 * HOUR)
         before = self.clock.now() - HOUR
 
-        words, fatal_batch, victim, progress, codes = office.invite(), 1, None, [], set()
-        with Calls(nodes, self.clock) as calls:
+        words = office.invite() + ["--prefix", self.prefix] * bool(self.prefix)
+        fatal_batch, victim, progress, codes = 1, None, [], set()
+        with Calls(nodes, self.clock, self.name_of) as calls:
+            calls.place_call(branch)
             while not self.attempt(branch, words, fatal_batch, victim):
                 stored = progress_of(branch)
                 has_advanced, progress, words = stored != progress, stored, ()
@@ -103,7 +118,7 @@ class Kills(MergeTest):
                     eventually(lambda n=node: rows(n, "notes tally.unmerged") or len(rows(n, "notes tally.joined")) > 1)
                     codes.add(self.check_bill(node, "minutes", NOVEMBER, before))
                     self.check_bill(node, random.choice(["minutes", "prepaid"]), NOVEMBER + random.randrange(36) * DAY,
-                                    before, random.choice([None, "201", "401"]))
+                                    before, random.choice([None, *(self.name_of(each, 1) for each in nodes)]))
         self.assertEqual(codes, {0, 4})
 
         self.ledger += calls.ledger
@@ -121,3 +136,7 @@ class Kills(MergeTest):
             self.assertEqual({name: len(rows(node, f"notes {name}")) for name in lists}, lists)
             self.assertEqual((node.total("tickets"), rows(node, "quotas tally.merging")), (10, []))
             node.ctl("verify")
+
+
+class KillsWithPrefixAndArchive(Kills):
+    floors, prefix, has_archive = {"office": "20", "branch": "20"}, "b-", True

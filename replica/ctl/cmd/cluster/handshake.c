@@ -7,6 +7,7 @@
 #include <netdb.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@
 #include "common/base/tcp_mss.h"
 #include "replica/cluster/own_address.h"
 #include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/ctl/cmd/cluster/former_log/inventory.h"
 #include "replica/health/firewall_hints.h"
 #include "replica/link/link.h"
 #include "replica/net/peer_reader.h"
@@ -179,6 +181,7 @@ struct session {
     int fd;
     struct link *link;
     uint64_t deadline_ms;
+    bool has_responded; /* to an earlier request */
     uint8_t bytes[CONNECTION_HEADER_SIZE + LINK_OVERHEAD + JOIN_RESPONSE_MAX];
 };
 
@@ -232,57 +235,122 @@ static bool exchange_greetings(struct session *s)
            peer_reader_is_greeting(greeting, CONNECTION_PULL);
 }
 
-/* Performs the link's HELLO handshake, then sends the join request until a response
- * arrives.
- * Errors: ERR_IO if no response arrives, and those of join_msg_read_response() */
-static enum err exchange_join(struct session *s, const uint8_t *request, size_t len,
-                              struct join_response *response)
+/* Requests are retransmitted, so a part of the inventory must also have the requested offset. */
+static bool is_response(uint8_t type, const uint8_t *request, size_t len,
+                        const struct link_message *message)
+{
+    if (type == LINK_JOIN)
+        return message->type == LINK_ANSWER;
+    return message->type == type && message->len >= len &&
+           memcmp(message->payload, request, len) == 0;
+}
+
+/* Completes the link's HELLO handshake, and sends the request until its response arrives. That
+ * points into s->bytes. Returns false after a timeout or a failure of the connection. */
+static bool exchange(struct session *s, uint8_t type, const uint8_t *request, size_t len,
+                     struct link_message *response)
 {
     uint8_t *out = s->bytes + CONNECTION_HEADER_SIZE;
     enum err err = ERR_AGAIN;
 
     while (err != ERR_IO) {
-        struct link_message message;
         struct id fresh;
         size_t got;
 
         if ((link_wants_hello(s->link) || (err == ERR_AGAIN && !link_up(s->link))) &&
             !send_sealed(s, link_seal_hello(s->link, out)))
-            return ERR_IO;
-        if (link_up(s->link) &&
-            !send_sealed(s, link_seal(s->link, LINK_JOIN, request, len, out)))
-            return ERR_IO;
+            return false;
+        /* A repeat after each outdated response would add one more of them for every part. */
+        if (link_up(s->link) && (err == ERR_AGAIN || !s->has_responded) &&
+            !send_sealed(s, link_seal(s->link, type, request, len, out)))
+            return false;
         err = receive(s, &got);
         randombytes_buf(&fresh, sizeof fresh);
         if (err == ERR_OK &&
-            link_open(s->link, s->bytes, got, &fresh, clock_mono_ms(), &message) ==
+            link_open(s->link, s->bytes, got, &fresh, clock_mono_ms(), response) ==
                 LINK_TAKEN &&
-            message.type == LINK_ANSWER)
-            return join_msg_read_response(message.payload, message.len, response);
+            is_response(type, request, len, response)) {
+            s->has_responded = true;
+            s->deadline_ms = clock_mono_ms() + TIMEOUT_S * UINT64_C(1000);
+            return true;
+        }
     }
-    return err;
+    return false;
+}
+
+/* Returns false if the other end is not a Tally node. Call close_session() in any case. */
+static bool open_session(struct session *s, const struct invitation_token *token)
+{
+    struct id run, challenge;
+    struct key_pair key;
+
+    s->deadline_ms = clock_mono_ms() + TIMEOUT_S * UINT64_C(1000);
+    invitation_key_pair(token, &key);
+    randombytes_buf(&run, sizeof run);
+    randombytes_buf(&challenge, sizeof challenge);
+    s->link = link_new(&crypto_real, &key, &token->inviter, &run, &challenge);
+    sodium_memzero(&key, sizeof key);
+    return s->link != NULL && exchange_greetings(s);
+}
+
+static void close_session(struct session *s)
+{
+    if (s->link != NULL)
+        link_free(s->link);
+}
+
+/* Appends the parts to `text`, which has space for INVENTORY_MAX bytes. */
+static bool receive_inventory(struct session *s, char *text, size_t *len)
+{
+    for (;;) {
+        const uint64_t offset = htole64(*len);
+        struct link_message part;
+
+        if (!exchange(s, LINK_INVENTORY, (const uint8_t *)&offset, sizeof offset,
+                      &part) ||
+            part.len - sizeof offset > INVENTORY_MAX - *len)
+            return false;
+        if (part.len == sizeof offset)
+            return true;
+        memcpy(text + *len, part.payload + sizeof offset, part.len - sizeof offset);
+        *len += part.len - sizeof offset;
+    }
+}
+
+bool ctl_cluster_fetch_inventory(int fd, const struct invitation_token *token,
+                                 json_t **inventory)
+{
+    struct session s = {.fd = fd};
+    char *text = malloc(INVENTORY_MAX);
+    size_t len = 0;
+    const bool has_arrived =
+        text != NULL && open_session(&s, token) && receive_inventory(&s, text, &len);
+
+    *inventory = has_arrived ? json_loadb(text, len, 0, NULL) : NULL;
+    close_session(&s);
+    free(text);
+    if (has_arrived && (len == 0 || *inventory != NULL))
+        return true;
+    ctl_complain(
+        "cannot fetch the inviting node's list of names. Try again, if necessary with a new "
+        "join token");
+    return false;
 }
 
 bool ctl_cluster_request_join(int fd, const struct invitation_token *token,
                               const uint8_t *request, size_t len,
                               struct join_response *response)
 {
-    struct session s = {.fd = fd,
-                        .deadline_ms = clock_mono_ms() + TIMEOUT_S * UINT64_C(1000)};
+    struct session s = {.fd = fd};
     char host[ROSTER_ADDRESS_SIZE];
-    struct id run, challenge;
-    struct key_pair key;
+    struct link_message message;
     enum err err = ERR_NOT_FOUND;
 
-    invitation_key_pair(token, &key);
-    randombytes_buf(&run, sizeof run);
-    randombytes_buf(&challenge, sizeof challenge);
-    s.link = link_new(&crypto_real, &key, &token->inviter, &run, &challenge);
-    sodium_memzero(&key, sizeof key);
-    if (s.link != NULL && exchange_greetings(&s))
-        err = exchange_join(&s, request, len, response);
-    if (s.link != NULL)
-        link_free(s.link);
+    if (open_session(&s, token))
+        err = exchange(&s, LINK_JOIN, request, len, &message)
+                  ? join_msg_read_response(message.payload, message.len, response)
+                  : ERR_IO;
+    close_session(&s);
     roster_host(token->address, host);
     if (err == ERR_NOT_FOUND)
         ctl_complain("the service on port %u of %s is not a Tally node",

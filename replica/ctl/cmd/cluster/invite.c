@@ -7,6 +7,7 @@
 #include "common/base/advice.h"
 #include "replica/cluster/own_address.h"
 #include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/ctl/cmd/cluster/former_log/inventory.h"
 #include "replica/dir/key.h"
 
 static bool parse_count(const struct ctl *ctl, size_t *count)
@@ -129,6 +130,7 @@ enum ctl_exit ctl_cluster_invite(struct ctl *ctl, const json_t *status)
     if (code == CTL_OK) {
         warn_if_address_missing(status, token.address);
         warn_if_unverified(status);
+        inventory_publish(ctl, status);
         ctl_cluster_install_etcd(ctl);
     }
     if (code == CTL_OK && ctl->json)

@@ -14,6 +14,7 @@
 #include "replica/ctl/cmd/cluster/former_log/carry_totals.h"
 #include "replica/ctl/cmd/cluster/former_log/join_holdings.h"
 #include "replica/ctl/cmd/cluster/former_log/join_warnings.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_precheck.h"
 #include "replica/ctl/lib/disk_space.h"
 #include "replica/dir/key.h"
 #include "replica/health/verdict_nodes.h"
@@ -40,6 +41,8 @@ struct join {
     bool has_blocks;       /* the node's log holds blocks */
     bool has_roster;       /* the node already has a roster (a cluster's member list) */
     bool knows_inviter;    /* the node's roster includes the inviting node */
+    bool
+        needs_option; /* The node has data of its own, and no option says what becomes of it. */
     /* Whether the node asks to join under a new key pair, and whether it asks to join
      * without its existing log of counts. */
     bool new_key, without_counts;
@@ -47,6 +50,7 @@ struct join {
     char inviter_address[ROSTER_ADDRESS_SIZE]; /* where the inviting node was reached */
     char key[KEY_HEX_SIZE]; /* the public key in the join request, in hex */
     struct join_response response;
+    struct merge_options options;
 };
 
 static const json_t *node_list(const json_t *status)
@@ -128,14 +132,6 @@ static void warn_of_losses(const struct join *j)
     }
 }
 
-static enum ctl_exit require_option(const struct join *j)
-{
-    if (!ctl_cluster_has_own_data(j->ctl))
-        return CTL_OK;
-    ctl_cluster_explain_options(j->ctl, j->status);
-    return CTL_FAILED;
-}
-
 static void complain_of_removed_key(const char *name)
 {
     ctl_complain(
@@ -155,8 +151,12 @@ static enum ctl_exit check_local_node(struct join *j)
 
     j->has_blocks = json_get_number(j->status, "streams") > 0;
     j->new_key = j->has_roster && (!j->knows_inviter || is_removed(j->status));
+    j->needs_option = j->new_key && !j->add && !j->drop && other == NULL &&
+                      j->has_blocks && !j->knows_inviter &&
+                      ctl_cluster_has_own_data(j->ctl);
     j->without_counts =
-        j->has_roster ? j->new_key && !(j->add && j->has_blocks) : j->drop;
+        j->has_roster ? j->new_key && !(j->has_blocks && (j->add || j->needs_option))
+                      : j->drop;
     if (!j->new_key || j->add || j->drop)
         return CTL_OK;
     if (j->knows_inviter && j->has_blocks) {
@@ -164,7 +164,7 @@ static enum ctl_exit check_local_node(struct join *j)
         return CTL_FAILED;
     }
     if (other == NULL)
-        return j->has_blocks ? require_option(j) : CTL_OK;
+        return CTL_OK;
     ctl_complain(
         "this node is in a cluster with %s: run tallyctl cluster remove %s there "
         "first. If that cluster is gone, or this machine is a clone, use --drop",
@@ -200,17 +200,23 @@ static enum ctl_exit make_join_request(struct join *j, uint8_t bytes[JOIN_REQUES
     return code;
 }
 
-static enum ctl_exit request_admission(struct join *j)
+/* Returns the socket, or prints an error and returns -1. */
+static int connect_to_inviter(struct join *j)
 {
     char from[ROSTER_ADDRESS_SIZE];
-    uint8_t request[JOIN_REQUEST_MAX];
-    enum ctl_exit code;
-    size_t len;
-    int fd;
 
     if (!ctl_cluster_source_host(j->ctl, j->status, from))
-        return CTL_FAILED;
-    fd = ctl_cluster_connect(j->token.address, from, j->inviter_address, j->local_host);
+        return -1;
+    return ctl_cluster_connect(j->token.address, from, j->inviter_address, j->local_host);
+}
+
+static enum ctl_exit request_admission(struct join *j)
+{
+    uint8_t request[JOIN_REQUEST_MAX];
+    const int fd = connect_to_inviter(j);
+    enum ctl_exit code;
+    size_t len;
+
     if (fd < 0)
         return CTL_FAILED;
     code = make_join_request(j, request, &len);
@@ -282,6 +288,53 @@ static bool needs_new_key(const struct join *j)
             (verdict == ADMISSION_USED && access(CLUSTER_JOIN_NEXT_KEY, F_OK) == 0));
 }
 
+static bool fetch_inventory(struct join *j, json_t **inventory)
+{
+    int fd;
+    bool ok;
+
+    if (strcmp(j->response.name, JOIN_SERVES_INVENTORY) != 0)
+        return true;
+    fd = connect_to_inviter(j);
+    if (fd < 0)
+        return false;
+    ok = ctl_cluster_fetch_inventory(fd, &j->token, inventory);
+    close(fd);
+    return ok;
+}
+
+/* Follows the verdict ADMISSION_FOREIGN, which leaves the token unused. Returns true if a merge may
+ * go ahead. */
+static bool compare_sites(struct join *j)
+{
+    json_t *inventory = NULL;
+    const bool ok = fetch_inventory(j, &inventory) &&
+                    merge_precheck_run(
+                        &(struct merge_precheck){j->ctl, j->status, inventory, &j->token},
+                        &j->options);
+
+    json_decref(inventory);
+    if (!ok && j->merge)
+        ctl_complain("nothing has changed, and the join token is still unused");
+    return ok;
+}
+
+/* Returns false if the machine's data keeps it from joining. */
+static bool check_own_data(struct join *j)
+{
+    const bool is_foreign =
+        j->response.verdict == ADMISSION_FOREIGN && !j->without_counts;
+
+    if (is_foreign && !j->add && !j->drop && !j->needs_option)
+        j->needs_option = ctl_cluster_has_own_data(j->ctl);
+    if (!j->needs_option)
+        return !is_foreign || !j->merge || compare_sites(j);
+    ctl_cluster_explain_options(j->ctl, j->status);
+    if (is_foreign && !json_get_true(j->status, "catching_up"))
+        (void)compare_sites(j);
+    return false;
+}
+
 /* Requests admission, at first with the node's current key and counts. If the refusal
  * shows that the node has to give up either, and the options permit that, tries again. */
 static enum ctl_exit negotiate_admission(struct join *j)
@@ -289,11 +342,11 @@ static enum ctl_exit negotiate_admission(struct join *j)
     for (;;) {
         const enum ctl_exit code = request_admission(j);
 
+        if (!check_own_data(j))
+            return CTL_FAILED;
         if (code != CTL_OK || j->response.verdict == ADMISSION_GRANTED)
             return code;
         if (j->response.verdict == ADMISSION_FOREIGN && !j->without_counts) {
-            if (!j->add && !j->drop && require_option(j) != CTL_OK)
-                return CTL_FAILED;
             j->new_key = j->has_roster;
         } else if (needs_new_key(j) && (!j->has_blocks || j->drop)) {
             j->new_key = true;
@@ -384,7 +437,9 @@ static void warn_about_nat(const struct join *j)
 static enum ctl_exit send_roster_to_node(struct join *j)
 {
     const bool keep_log = !j->without_counts && (j->has_blocks || j->has_roster);
-    char text[ROSTER_TEXT_MAX];
+    char text[ROSTER_TEXT_MAX], marker[JOIN_MARKER_TEXT_SIZE];
+    const size_t marker_len =
+        join_marker_format(&(struct join_marker){.options = j->options}, marker);
     struct writer w = writer_of(text, sizeof text);
     json_t *response;
     enum ctl_exit code;
@@ -393,12 +448,13 @@ static enum ctl_exit send_roster_to_node(struct join *j)
         warn_of_losses(j);
     roster_write(&j->response.roster, NULL, &w);
     code = ctl_request(j->ctl,
-                       json_pack("{s:s, s:s%, s:s, s:s}", "do", "enter", "nodes", text,
-                                 w.len, "key", j->key, "log",
+                       json_pack("{s:s, s:s%, s:s, s:s, s:s*}", "do", "enter", "nodes",
+                                 text, w.len, "key", j->key, "log",
                                  keep_log   ? "keep"
                                  : j->drop  ? "drop"
                                  : j->merge ? "merge"
-                                            : "add"),
+                                            : "add",
+                                 "marker", marker_len > 0 ? marker : NULL),
                        &response);
     if (code == CTL_OK)
         json_decref(response);
@@ -667,6 +723,10 @@ static enum ctl_exit finish_join(struct join *j, json_t **status)
     compare_nodes(j, status, added.has_merged || added.was_merged);
     if (j->merge)
         warn_of_unmerged_logs();
+    if (j->ctl->cmdline->option[CTL_OPT_PREFIX] != NULL && !added.has_merged &&
+        !added.was_merged)
+        ctl_complain(
+            "warning: this command has merged no phones, so --prefix has renamed none");
     code = json_array_size(problems) == 0 ? CTL_OK : CTL_FAILED;
     json_decref(problems);
     return code;
@@ -713,6 +773,12 @@ enum ctl_exit ctl_cluster_join(struct ctl *ctl, const json_t *status)
         return ctl_usage_error("--merge, --add and --drop are mutually exclusive");
     if (option[CTL_OPT_FORCE] != NULL && !j.merge)
         return ctl_usage_error("cluster join does not take --force without --merge");
+    if (option[CTL_OPT_PREFIX] != NULL && !j.merge && (j.add || j.drop))
+        return ctl_usage_error(
+            "--prefix renames the phones of a merge, so it needs --merge");
+    if (option[CTL_OPT_PREFIX] != NULL && !site_prefix_valid(option[CTL_OPT_PREFIX]))
+        return ctl_usage_error("--prefix %.64s: expected " SITE_PREFIX_EXPECTED,
+                               option[CTL_OPT_PREFIX]);
     if (resumes_merge(&j))
         snprintf(j.key, sizeof j.key, "%s", json_get_text(status, "key", ""));
     else

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/small_file.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/cluster/join.h"
 #include "replica/ctl/cmd/cluster/former_log/added_positions.h"
@@ -13,13 +12,11 @@
 #include "replica/ctl/cmd/cluster/former_log/merge.h"
 #include "replica/ctl/lib/client/batch.h"
 #include "replica/ctl/lib/client/total_correction.h"
-#include "replica/dir/state_dir.h"
 
 enum { BATCH_SIZE = CONTROL_NAMES_MAX }; /* counters or corrections per request */
 
-/* Callback for one page of counters. `last` is the name of the last counter on the
- * page. */
-typedef enum ctl_exit page_fn(void *arg, const json_t *counters, const char *last);
+/* Callback for one page of counters. */
+typedef enum ctl_exit page_fn(void *arg, const json_t *counters);
 
 /* Pages through a node's counters, BATCH_SIZE at a time: passes each page to `fn`.
  * `after` is the cursor: the listing starts after
@@ -43,7 +40,7 @@ static enum ctl_exit for_each_page(struct ctl_node *node, char after[NAME_MAX_BY
         json_array_foreach(counters, i, counter)
             snprintf(after, NAME_MAX_BYTES + 1, "%s", json_get_text(counter, "name", ""));
         more = json_get_true(page, "more");
-        code = fn(arg, counters, after);
+        code = fn(arg, counters);
         json_decref(page);
     }
     return code;
@@ -56,9 +53,8 @@ static void add_to_sum(struct ctl_cluster_totals *totals, int64_t total)
         totals->sum = INT64_MAX;
 }
 
-static enum ctl_exit sum_page(void *arg, const json_t *counters, const char *last)
+static enum ctl_exit sum_page(void *arg, const json_t *counters)
 {
-    (void)last;
     for (size_t i = 0; i < json_array_size(counters); i++)
         add_to_sum(arg, json_get_number(json_array_get(counters, i), "total"));
     return CTL_OK;
@@ -82,9 +78,6 @@ struct carry {
     const json_t *status; /* of the node, which has joined */
     struct former_log log;
     struct merge merge;
-    /* Path of the CLUSTER_JOIN_MARKER file, which records the name of the last counter
-     * added. */
-    char marker[CLUSTER_JOIN_MARKER_SIZE];
     struct ctl_batch_item batch[BATCH_SIZE];
     size_t count;
 };
@@ -136,10 +129,10 @@ static enum ctl_exit add_total(struct carry *carry, const char *name, int64_t to
     return code;
 }
 
-/* Adds one page of totals, then records the page's last name in the marker file. The node
+/* Adds one page of totals, then records the page's last name in the marker. The node
  * deduplicates request ids only for a limited time, so a rerun must resume after the last
  * completed page. */
-static enum ctl_exit add_page(void *arg, const json_t *counters, const char *last)
+static enum ctl_exit add_page(void *arg, const json_t *counters)
 {
     struct carry *carry = arg;
     enum ctl_exit code = CTL_OK;
@@ -157,12 +150,8 @@ static enum ctl_exit add_page(void *arg, const json_t *counters, const char *las
     }
     if (code == CTL_OK)
         code = flush_batch(carry);
-    if (code == CTL_OK && state_dir_put(carry->marker, last, strlen(last)) != ERR_OK) {
-        ctl_complain(
-            "cannot write %s: is the disk full? Run this command again to resume",
-            carry->marker);
+    if (code == CTL_OK && !former_log_save_marker(&carry->log))
         code = CTL_FAILED;
-    }
     return code;
 }
 
@@ -191,11 +180,12 @@ static enum ctl_exit prepare(struct carry *carry, json_t *positions, bool locked
     return added_positions_sum_rest(carry->log.dir, streams, positions, carry->amounts);
 }
 
-static enum ctl_exit add_counters(struct carry *carry, char after[NAME_MAX_BYTES + 1],
-                                  const json_t *positions, bool locked)
+static enum ctl_exit add_counters(struct carry *carry, const json_t *positions,
+                                  bool locked)
 {
     struct ctl_node *old = &carry->log.ctl.node;
-    const enum ctl_exit code = for_each_page(old, after, add_page, carry);
+    const enum ctl_exit code =
+        for_each_page(old, carry->log.marker.last_counter, add_page, carry);
 
     if (code != CTL_OK)
         return code;
@@ -209,7 +199,7 @@ static enum ctl_exit add_counters(struct carry *carry, char after[NAME_MAX_BYTES
 
 /* Adds the part of a former log that the cluster does not have yet. An interrupted
  * run keeps the lock, so that the positions are unchanged when it resumes. */
-static enum ctl_exit add_new_part(struct carry *carry, char after[NAME_MAX_BYTES + 1])
+static enum ctl_exit add_new_part(struct carry *carry)
 {
     json_t *positions = json_object();
     bool locked = false, started;
@@ -222,8 +212,9 @@ static enum ctl_exit add_new_part(struct carry *carry, char after[NAME_MAX_BYTES
     if (code == CTL_OK)
         code = merge_begin(&carry->merge, positions);
     if (code == CTL_OK && carry->merge.plan != MERGE_PLAN_DROP)
-        code = add_counters(carry, after, positions, locked);
-    if (locked && (code == CTL_OK || (!started && after[0] == '\0')) &&
+        code = add_counters(carry, positions, locked);
+    if (locked &&
+        (code == CTL_OK || (!started && *carry->log.marker.last_counter == '\0')) &&
         added_positions_unlock() != CTL_OK)
         code = CTL_FAILED;
     json_decref(carry->amounts);
@@ -235,16 +226,13 @@ static enum ctl_exit add_former_log(const char *dir, struct carry *carry)
 {
     struct merge *merge = &carry->merge;
     enum ctl_exit code = CTL_FAILED;
-    char after[NAME_MAX_BYTES + 1] = "";
-    size_t len;
 
     memset(merge, 0, sizeof *merge);
     merge->ctl = carry->ctl;
     merge->writer.log = &carry->log;
     merge->writer.status = carry->status;
-    if (former_log_open(&carry->log, carry->ctl, dir) &&
-        small_file_read(carry->marker, after, NAME_MAX_BYTES, &len) == ERR_OK)
-        code = add_new_part(carry, after);
+    if (former_log_open(&carry->log, carry->ctl, carry->status, dir))
+        code = add_new_part(carry);
     if (code == CTL_OK)
         code = merge_finish(merge);
     if (code != CTL_OK && !merge->awaits_decision && cluster_join_is_to_merge(dir))
@@ -256,6 +244,7 @@ static enum ctl_exit add_former_log(const char *dir, struct carry *carry)
         carry->added->has_merged = true;
         carry->added->merged = merge->counts;
     }
+    merge_rename_clear(&merge->writer.rename);
     former_log_close(&carry->log);
     return code;
 }
@@ -264,13 +253,13 @@ enum ctl_exit ctl_cluster_add_totals(struct ctl *ctl, const json_t *status,
                                      struct ctl_cluster_totals *added)
 {
     static struct carry carry;
-    char dir[CLUSTER_JOIN_ARCHIVE_SIZE];
+    char dir[CLUSTER_JOIN_ARCHIVE_SIZE], marker[CLUSTER_JOIN_MARKER_SIZE];
     enum ctl_exit code = CTL_OK;
 
     carry.ctl = ctl;
     carry.added = added;
     carry.status = status;
-    while (code == CTL_OK && cluster_join_find_marker(dir, carry.marker))
+    while (code == CTL_OK && cluster_join_find_marker(dir, marker))
         code = add_former_log(dir, &carry);
     return code;
 }

@@ -5,12 +5,17 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
+#include "common/base/small_file.h"
 #include "common/rules/phone_notes.h"
 #include "replica/ctl/lib/history/history.h"
+#include "replica/dir/state_dir.h"
 #include "replica/history/carried_event.h"
+#include "replica/history/reader/completeness.h"
 #include "replica/history/reader/event_query.h"
 
 /* ---- the directory ---- */
@@ -30,29 +35,68 @@ static void identify(struct former_log *log, const json_t *status)
     memcpy(log->id, hex, sizeof log->id - 1);
 }
 
-/* Opening a node changes the working directory, and its first request loads it into memory. */
-bool former_log_open(struct former_log *log, const struct ctl *ctl, const char *dir)
+static void init(struct former_log *log, const struct ctl *ctl, const json_t *status,
+                 const char *dir)
 {
-    json_t *status = NULL;
-    bool loaded;
-
-    *log = (struct former_log){.dir = dir, .ctl = {.cmdline = ctl->cmdline}};
+    *log = (struct former_log){
+        .dir = dir,
+        .ctl = {.cmdline = ctl->cmdline},
+        .archive = json_get_text(json_object_get(status, "archive"), "folder", "")};
     log->state_fd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     log->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+static const char *marker_path(const struct former_log *log,
+                               char path[CLUSTER_JOIN_MARKER_SIZE])
+{
+    snprintf(path, CLUSTER_JOIN_MARKER_SIZE, "%s/" CLUSTER_JOIN_MARKER, log->dir);
+    return path;
+}
+
+static bool load_marker(struct former_log *log)
+{
+    char path[CLUSTER_JOIN_MARKER_SIZE], text[CLUSTER_JOIN_MARKER_TEXT_MAX];
+    size_t len = 0;
+    const enum err err = small_file_read(marker_path(log, path), text, sizeof text, &len);
+
+    if (err == ERR_OK && join_marker_parse(text, len, &log->marker))
+        return true;
+    ctl_complain("cannot read %s in the state directory: %s", path,
+                 err == ERR_IO ? strerror(errno)
+                               : "it is damaged, or a later version wrote it");
+    return false;
+}
+
+/* Opening a node changes the working directory, and its first request loads it into memory. */
+bool former_log_open(struct former_log *log, const struct ctl *ctl, const json_t *status,
+                     const char *dir)
+{
+    json_t *former = NULL;
+    bool loaded;
+
+    init(log, ctl, status, dir);
     if (log->dir_fd < 0 || flock(log->dir_fd, LOCK_EX | LOCK_NB) != 0) {
         ctl_complain("cannot use %s/ in the state directory: %s", dir,
                      errno == EWOULDBLOCK ? "another tallyctl cluster join is running"
                                           : strerror(errno));
         return false;
     }
-    loaded = ctl_node_open(&log->ctl.node, dir, "") == ERR_OK &&
-             ctl_request(&log->ctl, ctl_plain_request("status"), &status) == CTL_OK;
+    loaded = load_marker(log) && ctl_node_open(&log->ctl.node, dir, "") == ERR_OK &&
+             ctl_request(&log->ctl, ctl_plain_request("status"), &former) == CTL_OK;
     if (loaded) {
-        identify(log, status);
+        identify(log, former);
         core_set_wall(log->ctl.node.look.core, clock_wall_ms());
     }
-    json_decref(status);
+    json_decref(former);
     return fchdir(log->state_fd) == 0 && loaded;
+}
+
+bool former_log_open_current(struct former_log *log, const struct ctl *ctl,
+                             const json_t *status)
+{
+    init(log, ctl, status, ".");
+    identify(log, status);
+    return ctl_node_open(&log->ctl.node, ".", "") == ERR_OK;
 }
 
 void former_log_close(struct former_log *log)
@@ -62,6 +106,18 @@ void former_log_close(struct former_log *log)
         close(log->dir_fd);
     if (log->state_fd >= 0)
         close(log->state_fd);
+}
+
+bool former_log_save_marker(const struct former_log *log)
+{
+    char path[CLUSTER_JOIN_MARKER_SIZE], text[JOIN_MARKER_TEXT_SIZE];
+
+    if (state_dir_put(marker_path(log, path), text,
+                      join_marker_format(&log->marker, text)) == ERR_OK)
+        return true;
+    ctl_complain("cannot write %s: is the disk full? Run this command again to resume",
+                 path);
+    return false;
 }
 
 bool former_log_has_marker(const struct former_log *log, const char *name)
@@ -90,10 +146,26 @@ bool former_log_set_marker(const struct former_log *log, const char *name, bool 
 
 /* ---- events ---- */
 
+static bool reads_archive(const struct former_log *log)
+{
+    return log->marker.options.archive_since_ms != 0;
+}
+
 static void print_damage(void *arg, enum history_problem problem, const char *message)
 {
-    (void)arg, (void)problem;
-    ctl_complain("in the log from before the join: %s", message);
+    struct former_log *log = arg;
+
+    (void)problem;
+    ctl_complain("%s%s", log->ctl.node.running ? "" : "in the log from before the join: ",
+                 message);
+    log->has_errors = true;
+}
+
+static void find_archive(void *arg, char dir[PATH_MAX])
+{
+    const struct former_log *log = arg;
+
+    snprintf(dir, PATH_MAX, "%s", reads_archive(log) ? log->archive : "");
 }
 
 /* Returns false if out of memory. */
@@ -113,36 +185,130 @@ static bool copy_extent(const struct history_extent *extent,
     return true;
 }
 
-/* `history` may be NULL. */
+struct delivery {
+    event_fn *fn;
+    void *arg;
+    uint64_t since_ms;
+    bool has_older; /* An event was older than that. */
+};
+
+static bool deliver(void *arg, const struct event *event)
+{
+    struct delivery *d = arg;
+
+    if (event->block->stamp_ms >= d->since_ms)
+        return d->fn(d->arg, event);
+    d->has_older = true;
+    return true;
+}
+
+/* An archive that cannot be read may only be unmounted, so its calls are not given up. `history`
+ * may be NULL. */
 static bool read_events(struct former_log *log, event_fn *fn, void *arg,
                         struct former_history *history)
 {
+    struct delivery d = {fn, arg, log->marker.options.archive_since_ms, false};
     struct event_query q = {.options = history_whole_log(&log->ctl, HISTORY_PROBLEM_GAP),
                             .unfiltered = true,
-                            .fn = fn,
-                            .arg = arg};
+                            .fn = deliver,
+                            .arg = &d};
+    struct history_range range;
     bool ok;
 
+    q.options.host.arg = log;
     q.options.host.report = print_damage;
-    ok = fchdir(log->dir_fd) == 0 && event_query_open(&q) == ERR_OK &&
-         event_query_read(&q, &(struct history_range){.limit = UINT64_MAX}) == ERR_OK &&
-         !q.stopped &&
+    q.options.host.find_archive = find_archive;
+    log->has_errors = false;
+    ok = fchdir(log->dir_fd) == 0 && history_get_range(&log->ctl, &range) == CTL_OK &&
+         event_query_open(&q) == ERR_OK;
+    if (ok)
+        event_query_rewind(
+            &q, (struct history_span){.since_ms = d.since_ms, .until_ms = UINT64_MAX});
+    ok = ok && event_query_read(&q, &range) == ERR_OK && !q.stopped &&
+         !(reads_archive(log) && log->has_errors) &&
          (history == NULL || copy_extent(history_extent(q.history), history));
+    if (ok && history != NULL) {
+        history->first_ms = history_extent(q.history)->first_ms;
+        if (d.has_older || history_extent(q.history)->skipped)
+            history->missing_until_ms = max_u64(history->missing_until_ms, d.since_ms);
+    }
     event_query_close(&q);
     return fchdir(log->state_fd) == 0 && ok;
 }
 
-bool former_log_read(struct former_log *log, event_fn *fn, void *arg)
-{
-    return read_events(log, fn, arg, NULL);
-}
-
 void former_log_advise_on_damage(const struct former_log *log)
 {
+    if (!log->has_errors)
+        return;
     ctl_complain(
-        "if a segment in %s/log is damaged, replace its .old file from a backup, "
-        "or move that file away to merge only the later calls",
-        log->dir);
+        "if a segment in %s%slog is damaged, replace its .old file from a backup, or move "
+        "that file away to merge only the later calls",
+        log->ctl.node.running ? "" : log->dir, log->ctl.node.running ? "" : "/");
+    if (reads_archive(log))
+        ctl_complain(
+            "that also applies to the archive. To merge without the archive, remove it "
+            "from tally.conf, and restart the node");
+}
+
+static bool read_for_merge(struct former_log *log, event_fn *fn, void *arg,
+                           struct former_history *history)
+{
+    const bool ok = read_events(log, fn, arg, history);
+
+    if (!ok)
+        former_log_advise_on_damage(log);
+    return ok;
+}
+
+bool former_log_read(struct former_log *log, event_fn *fn, void *arg)
+{
+    return read_for_merge(log, fn, arg, NULL);
+}
+
+/* ---- the options ---- */
+
+static bool ignore_event(void *arg, const struct event *event)
+{
+    (void)arg, (void)event;
+    return true;
+}
+
+static uint64_t start_of_last_month_ms(uint64_t now_ms)
+{
+    const time_t now = (time_t)(now_ms / 1000);
+    struct tm today = {0};
+    time_t start;
+
+    localtime_r(&now, &today);
+    start = mktime(&(struct tm){.tm_year = today.tm_year,
+                                .tm_mon = today.tm_mon - 1,
+                                .tm_mday = 1,
+                                .tm_isdst = -1});
+    return start > 0 ? (uint64_t)start * 1000 : 0;
+}
+
+bool former_log_choose_options(struct former_log *log, const json_t *status,
+                               const char *prefix)
+{
+    struct merge_options *options = &log->marker.options;
+    struct former_history unarchived = {0};
+    const uint64_t now_ms = clock_wall_ms(),
+                   keep_ms =
+                       json_get_unsigned(json_object_get(status, "history"), "keep_ms"),
+                   since_ms = min_u64(now_ms - min_u64(now_ms, keep_ms),
+                                      start_of_last_month_ms(now_ms));
+    bool ok;
+
+    if (prefix != NULL)
+        snprintf(options->prefix, sizeof options->prefix, "%s", prefix);
+    if (*log->archive == '\0' || reads_archive(log))
+        return true;
+    /* The date applies to all segments, because the node may archive more before it joins. So it
+     * must not exclude any that are still in the state directory. */
+    ok = read_for_merge(log, ignore_event, NULL, &unarchived);
+    options->archive_since_ms = max_u64(1, min_u64(since_ms, unarchived.first_ms));
+    former_history_clear(&unarchived);
+    return ok;
 }
 
 /* ---- the survey ---- */

@@ -1,9 +1,10 @@
-/* replica/ctl/cmd/cluster/former_log/former_log.h: Reads the state and the history that a join has set aside
+/* replica/ctl/cmd/cluster/former_log/former_log.h: Reads the state and the history of a former log
  * (replica/cluster/join.h). The working directory must be the node's state directory. Every
  * function prints its own errors. */
 #ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_FORMER_LOG_H
 #define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_FORMER_LOG_H
 #include "replica/cluster/join.h"
+#include "replica/ctl/cmd/cluster/former_log/join_marker.h"
 #include "replica/ctl/lib/ctl.h"
 #include "replica/dir/gap_list.h"
 #include "replica/history/event.h"
@@ -16,22 +17,38 @@ struct former_log {
     struct ctl ctl;              /* serves requests from the files in `dir` */
     char cluster[ID_HEX + 1];    /* the id of the cluster that wrote the log */
     char id[FORMER_LOG_ID_SIZE]; /* Only an exact copy of the log has the same. */
+    struct join_marker marker;
+    const char *archive; /* the running node's archive directory, or "" */
+    bool has_errors;     /* private: the current read has reported one */
 };
 
-/* Loads the state, and locks the directory against other commands. Call former_log_close() in
- * any case. */
-bool former_log_open(struct former_log *log, const struct ctl *ctl, const char *dir);
+/* Loads the state and the marker, and locks the directory against other commands. `status` is that
+ * of the running node, and must outlive the log. Call former_log_close() in any case. */
+bool former_log_open(struct former_log *log, const struct ctl *ctl, const json_t *status,
+                     const char *dir);
+/* Opens the running node's own log, which a join would make a former one. It has no marker yet, and
+ * log->ctl sends requests to that node. */
+bool former_log_open_current(struct former_log *log, const struct ctl *ctl,
+                             const json_t *status);
 void former_log_close(struct former_log *log);
+
+/* Sets log->marker.options for a merge that has not begun. If the node has an archive, that is read
+ * back to keep-time or the start of last month, whichever is earlier. A stored date is kept, and so
+ * is the prefix if `prefix` is NULL. */
+bool former_log_choose_options(struct former_log *log, const json_t *status,
+                               const char *prefix);
+/* Writes log->marker, durably. */
+bool former_log_save_marker(const struct former_log *log);
 
 bool former_log_has_marker(const struct former_log *log, const char *name);
 /* Creates or deletes an empty file in the directory, durably. */
 bool former_log_set_marker(const struct former_log *log, const char *name, bool exists);
 
-/* Delivers all events, always in the same order. An archive is not read, because it can change
- * between two runs. During `fn`, the working directory is log->dir. Returns false after an error,
- * or if `fn` has. */
+/* Delivers all events, always in the same order. The archive is read only as far as the
+ * marker says, so that neither the clock nor its cleanup changes them. During `fn`, the working
+ * directory is log->dir. Returns false after an error, or if `fn` has. */
 bool former_log_read(struct former_log *log, event_fn *fn, void *arg);
-/* Prints how a merge can continue after the events could not be read. */
+/* Prints how a merge can continue after former_log_survey() has failed. */
 void former_log_advise_on_damage(const struct former_log *log);
 
 /* When each name has events, as gap_list_extend() collects that. */
@@ -42,6 +59,7 @@ struct former_history {
     struct gap_list lost; /* the gaps that came with its fetched history */
     uint64_t billed_events;
     bool has_new_notes;        /* beyond the positions, and other than terms */
+    uint64_t first_ms;         /* the date of the oldest block, or UINT64_MAX */
     uint64_t missing_until_ms; /* The log is complete from this time on. */
 };
 

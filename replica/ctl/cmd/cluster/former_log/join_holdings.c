@@ -1,20 +1,18 @@
 /* replica/ctl/cmd/cluster/former_log/join_holdings.c: Says what a machine holds before it joins, and what
  * each option of `tallyctl cluster join` does with that. */
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/request/join_notes.h"
 #include "common/rules/phone_notes.h"
 #include "replica/ctl/cmd/cluster/former_log/carry_totals.h"
+#include "replica/ctl/cmd/cluster/former_log/item_line.h"
 #include "replica/ctl/cmd/cluster/former_log/join_holdings.h"
 #include "replica/ctl/cmd/cluster/former_log/join_warnings.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/history/reader/event_query.h"
-
-enum { LINE_MAX_BYTES = 600 };
 
 /* ---- the log ---- */
 
@@ -53,53 +51,29 @@ bool ctl_cluster_has_own_data(struct ctl *ctl)
 
 /* ---- the state ---- */
 
-/* One line of the summary. */
-struct line {
-    char text[LINE_MAX_BYTES + 1];
-    size_t omitted;
-};
-
-__attribute__((format(printf, 2, 3))) static void add_item(struct line *line,
-                                                           const char *format, ...)
+static void print_line(const char *label, const struct item_line *line)
 {
-    const size_t len = strlen(line->text);
-    char item[LINE_MAX_BYTES];
-    va_list args;
+    char column[16];
 
-    va_start(args, format);
-    vsnprintf(item, sizeof item, format, args);
-    va_end(args);
-    if (line->omitted > 0 ||
-        (size_t)snprintf(line->text + len, sizeof line->text - len, "%s%s",
-                         len > 0 ? ", " : "", item) >= sizeof line->text - len) {
-        line->text[len] = '\0';
-        line->omitted++;
-    }
-}
-
-static void print_line(const char *label, const struct line *line)
-{
-    if (line->omitted > 0)
-        ctl_complain("  %-9s %s and %zu more", label, line->text, line->omitted);
-    else if (*line->text != '\0')
-        ctl_complain("  %-9s %s", label, line->text);
+    snprintf(column, sizeof column, "  %-9s", label);
+    item_line_print(line, column);
 }
 
 struct holdings {
-    struct line phones, lists, switches, quotas;
+    struct item_line phones, lists, switches, quotas;
     json_t *sizes; /* the number of notes by name */
 };
 
 static bool add_phone(void *line, const json_t *phone)
 {
-    add_item(line, "%s", json_get_text(phone, "phone", ""));
+    item_line_add(line, "%s", json_get_text(phone, "phone", ""));
     return true;
 }
 
 static bool add_quota(void *line, const json_t *quota)
 {
     if (json_object_get(quota, "period") != NULL)
-        add_item(line, "%s", json_get_text(quota, "name", ""));
+        item_line_add(line, "%s", json_get_text(quota, "name", ""));
     return true;
 }
 
@@ -125,10 +99,10 @@ static bool add_notes(void *arg, const json_t *first)
         join_note_is_internal(name, strlen(name)))
         return true;
     if (is_switch)
-        add_item(&h->switches, "%s=%s", name, json_get_text(first, "value", ""));
+        item_line_add(&h->switches, "%s=%s", name, json_get_text(first, "value", ""));
     if (entries > 0)
-        add_item(&h->lists, "%s (%" JSON_INTEGER_FORMAT " %s)", name, entries,
-                 entries == 1 ? "entry" : "entries");
+        item_line_add(&h->lists, "%s (%" JSON_INTEGER_FORMAT " %s)", name, entries,
+                      entries == 1 ? "entry" : "entries");
     return true;
 }
 
@@ -196,16 +170,15 @@ void ctl_cluster_explain_options(struct ctl *ctl, const json_t *status)
         "Use --merge to bring its counters, lists, switches, quotas, credit, locks,\n"
         "  allowances, stays and bills. That cannot be undone: lists of one name are\n"
         "  united, lists and switches apply at every site, and reports of earlier months\n"
-        "  gain this machine's calls. Phones of one name would become one phone, so first\n"
-        "  compare tallyctl phones on both sides.\n"
+        "  gain this machine's calls.\n"
         "Use --add to bring only its counters, or --drop to bring nothing. Its lists, locks\n"
         "  and credit then stop applying, and its calls are on no bill of the cluster. They\n"
         "  stay in old/ in its state directory, and cannot be merged later.\n",
         stderr);
     if (json_is_object(json_object_get(status, "archive")))
         ctl_complain(
-            "warning: no option brings the calls in this node's archive, so print "
-            "their bills first");
+            "warning: only --merge brings calls from this node's archive, back to keep-time "
+            "or the start of last month, so print any earlier bills first");
     if (can_list)
         ctl_cluster_warn_of_losses(ctl);
 }

@@ -9,9 +9,11 @@
 #include "common/base/clock.h"
 #include "replica/core/quota_export.h"
 #include "replica/ctl/cmd/cluster/former_log/added_positions.h"
+#include "replica/ctl/cmd/cluster/former_log/inventory.h"
 #include "replica/ctl/cmd/cluster/former_log/join_warnings.h"
 #include "replica/ctl/cmd/cluster/former_log/merge_gaps.h"
 #include "replica/ctl/cmd/cluster/former_log/merge_notes.h"
+#include "replica/ctl/cmd/cluster/former_log/prefix_advice.h"
 #include "replica/ctl/cmd/cluster/former_log/shared_phones.h"
 #include "replica/dir/state_dir.h"
 #include "replica/history/carried_event.h"
@@ -27,11 +29,6 @@ static void write_claim(struct merge *m, const char *value)
 
 /* ---- the plan ---- */
 
-/* The cluster's latest check-out begins the open stay, so it must follow the calls of both sites. */
-#define CHECK_OUT_RULE                                                                  \
-    "A room that has had its own guests at each site is billed wrongly, unless it is\n" \
-    "checked out before the merge, first at this site and then in the cluster.\n"
-
 static void print_choices(const struct former_log *log)
 {
     char path[PATH_MAX];
@@ -43,8 +40,10 @@ static void print_choices(const struct former_log *log)
         stderr,
         "If each name is the same phone at both sites, unite their totals and bills:\n"
         "    " CLUSTER_JOIN_MERGE_COMMAND " --force\n"
-        "Otherwise bring only the counters, and rename the phones of one site:\n"
-        "    tallyctl cluster join --add\n" CHECK_OUT_RULE
+        "Otherwise set TALLY_SITE=b- in this site's Asterisk, make a test call, and run:\n"
+        "    " CLUSTER_JOIN_MERGE_COMMAND " --prefix b-\n"
+        "Or bring only the counters:\n"
+        "    tallyctl cluster join --add\n" SHARED_ROOMS_RULE
         "Now that this node has joined, do that as follows, while the room makes no calls:\n"
         "    tallyctl -d %s stays PHONE  # bill this site's open stay\n"
         "    tallyctl check-out PHONE  # bill the cluster's\n"
@@ -53,26 +52,63 @@ static void print_choices(const struct former_log *log)
         realpath(log->dir, path) != NULL ? path : log->dir);
 }
 
-/* A merge cannot be undone, and only the operator knows whether two phones 201 are one. */
-static enum ctl_exit check_new_merge(struct merge *m)
+/* A merge cannot be undone, and only the operator knows whether two phones 201 are one. A prefix that
+ * came with the join has been checked before it. */
+static bool check_new_merge(struct merge *m, bool has_new_prefix)
 {
+    const struct merge_rename *rename = &m->writer.rename;
+    const bool is_forced = m->ctl->cmdline->option[CTL_OPT_FORCE] != NULL;
+    struct site_phones later = {.country = rename->phones.country};
+    struct prefix_finding finding = {PREFIX_OK, NULL};
     size_t shared = 0;
-    const enum ctl_exit code =
-        shared_phones_find(m->ctl, m->writer.status, m->writer.log, &shared);
+    const bool ok = shared_phones_find(m->ctl, rename, &later, &shared) == CTL_OK;
 
-    if (code != CTL_OK || shared == 0)
-        return code;
-    if (m->ctl->cmdline->option[CTL_OPT_FORCE] != NULL) {
+    if (ok && has_new_prefix) {
+        merge_rename_print(rename);
+        finding = prefix_check(&rename->phones, &later, rename->prefix);
+        prefix_advice_print(finding, rename->prefix);
+    }
+    site_phones_clear(&later);
+    if (ok && shared > 0 && is_forced) {
         ctl_complain("warning: the stays of these phones are united");
         fputs(
-            CHECK_OUT_RULE
+            SHARED_ROOMS_RULE
             "If it was not, correct its next bill: see \"Shared rooms\" in cluster.md.\n",
             stderr);
-        return CTL_OK;
     }
-    m->awaits_decision = true;
-    print_choices(m->writer.log);
-    return CTL_FAILED;
+    m->awaits_decision = ok && !is_forced && (shared > 0 || finding.problem != PREFIX_OK);
+    if (m->awaits_decision)
+        print_choices(m->writer.log);
+    return ok && !m->awaits_decision;
+}
+
+static bool load_phones(struct merge *m)
+{
+    struct merge_writer *w = &m->writer;
+
+    w->rename.phones.country =
+        (unsigned)json_get_number(json_object_get(w->status, "settings"), "country");
+    return inventory_read_former_phones(w->log, &w->rename.phones) &&
+           merge_rename_load(&w->rename, w->log);
+}
+
+/* The options are stored before the first item is carried, and fixed from then on. */
+static bool settle_options(struct merge *m)
+{
+    struct former_log *log = m->writer.log;
+    const char *stored = log->marker.options.prefix,
+               *given = m->ctl->cmdline->option[CTL_OPT_PREFIX];
+    const bool has_new_prefix = given != NULL && strcmp(given, stored) != 0;
+
+    m->writer.rename.prefix = stored;
+    if (!m->has_begun)
+        return former_log_choose_options(log, m->writer.status, given) &&
+               load_phones(m) && check_new_merge(m, has_new_prefix) &&
+               former_log_save_marker(log);
+    if (has_new_prefix)
+        ctl_complain("this merge has begun with %s%s, which cannot be changed",
+                     *stored != '\0' ? "the prefix " : "no prefix", stored);
+    return !has_new_prefix && (*stored == '\0' || load_phones(m));
 }
 
 static void recall_claim(struct merge_writer *w, const char *key, json_t *claims)
@@ -154,9 +190,9 @@ enum ctl_exit merge_prepare(struct merge *m, const json_t *positions, bool locke
         ctl_complain("cannot merge while a node is down or has format = 4");
         return CTL_FAILED;
     }
-    if (m->writer.failed)
-        return CTL_FAILED;
-    return m->plan == MERGE_PLAN_MERGE && !m->has_begun ? check_new_merge(m) : CTL_OK;
+    return !m->writer.failed && (m->plan != MERGE_PLAN_MERGE || settle_options(m))
+               ? CTL_OK
+               : CTL_FAILED;
 }
 
 /* ---- totals ---- */
@@ -167,22 +203,38 @@ static void count_record(void *count, const struct exported_quota *quota)
     ++*(uint64_t *)count;
 }
 
+static void carry_sum(struct merge_writer *w, const struct exported_quota *quota)
+{
+    char key[OF_MAX_BYTES];
+    struct msg_request *request = merge_writer_carry(
+        w, phone_text(quota->name),
+        merge_rename_key(&w->rename, phone_text(quota->of), key), quota->record);
+
+    request->for_ms = quota->ends_ms;
+    merge_writer_match_spellings(w, request);
+}
+
+static void carry_receipt(struct merge_writer *w, const struct exported_quota *quota)
+{
+    struct id id = *quota->receipt_id;
+
+    if (merge_rename_receipt(&w->rename, quota->name, &id))
+        merge_writer_carry(w, phone_text(quota->name), phone_text(quota->of),
+                           quota->record)
+            ->id = id;
+}
+
 static void carry_record(void *arg, const struct exported_quota *quota)
 {
     struct merge *m = arg;
-    struct msg_request *request;
 
     m->counts.totals += !quota->has_expired && quota->receipt_id == NULL;
     if (!merge_writer_next_is_due(&m->writer) || quota->has_expired)
         return;
-    request = merge_writer_carry(&m->writer, phone_text(quota->name),
-                                 phone_text(quota->of), quota->record);
-    if (quota->receipt_id != NULL) {
-        request->id = *quota->receipt_id;
-    } else {
-        request->for_ms = quota->ends_ms;
-        merge_writer_match_spellings(&m->writer, request);
-    }
+    if (quota->receipt_id != NULL)
+        carry_receipt(&m->writer, quota);
+    else
+        carry_sum(&m->writer, quota);
 }
 
 static void merge_totals(struct merge *m)
@@ -193,6 +245,12 @@ static void merge_totals(struct merge *m)
     core_export_quotas(core, count_record, &count);
     merge_writer_begin_stage(&m->writer, "totals and payment ids", count);
     core_export_quotas(core, carry_record, m);
+    if (m->writer.rename.dropped_receipts > 0)
+        ctl_complain(
+            "warning: the log no longer has %" PRIu64
+            " of the payments and corrections, so "
+            "their ids cannot be renamed. If such a payment is repeated, it is credited again",
+            m->writer.rename.dropped_receipts);
     merge_writer_commit(&m->writer);
 }
 
@@ -201,10 +259,10 @@ static void merge_totals(struct merge *m)
 static bool carry_event(void *arg, const struct event *event)
 {
     struct merge_writer *w = arg;
-    char record[TEXT_MAX_BYTES];
+    char record[TEXT_MAX_BYTES], key[OF_MAX_BYTES];
 
     if (carried_event_applies(event) && merge_writer_next_is_due(w))
-        merge_writer_carry(w, event->name, event->of,
+        merge_writer_carry(w, event->name, merge_rename_key(&w->rename, event->of, key),
                            (struct msg_text){record, carried_event_write(event, record)});
     return !w->failed;
 }
@@ -233,7 +291,16 @@ static void merge_bills(struct merge *m)
     }
     m->counts.entries = fix_event_count(m, history.billed_events);
     last = w->item + m->counts.entries;
-    if (!w->failed && w->cursor < last && history.billed_events != m->counts.entries) {
+    if (!w->failed && w->cursor < last && history.billed_events != m->counts.entries &&
+        w->log->marker.options.archive_since_ms != 0 &&
+        m->ctl->cmdline->option[CTL_OPT_FORCE] == NULL) {
+        ctl_complain(
+            "the archive or %s/log has changed since the merge began. Mount or restore the "
+            "archive, or add --force to give up the remaining calls",
+            w->log->dir);
+        w->failed = true;
+    } else if (!w->failed && w->cursor < last &&
+               history.billed_events != m->counts.entries) {
         /* The cursor no longer tells which events have arrived, and none may arrive twice. */
         ctl_complain(
             "warning: %s/log has changed since the merge began, so its remaining "

@@ -8,6 +8,7 @@
  *   Record                 Writer            Meaning
  *   to-merge, to-add       the node          The log awaits its merge.
  *   lock                   carry_totals.c    No other node adds a log until the positions are set.
+ *   to-add                 merge.c           The prefix and the archive's date are fixed.
  *   tally.unmerged         merge_gaps.c      Bills are incomplete until the calls have arrived.
  *   cursor                 merge_writer.c    So many notes, totals and calls have been carried.
  *   claim                  merge.c           No other log of this history is merged.

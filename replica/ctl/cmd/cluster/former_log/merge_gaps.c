@@ -74,10 +74,12 @@ void merge_gaps_end(struct merge_writer *w, struct former_history *history)
     declare(w, 0, UNMERGED_LOST, gap_of_all(GAP_JOIN, 0, history->missing_until_ms));
     ctl_format_clock(history->missing_until_ms, until);
     if (history->missing_until_ms != 0 && !w->failed)
-        ctl_complain(
-            "warning: this node's state directory lacked calls from before %s, so "
-            "bills that reach further back now exit with 4 at every node",
-            until);
+        ctl_complain("warning: %s calls from before %s, so "
+                     "bills that reach further back now exit with 4 at every node",
+                     history->missing_until_ms == w->log->marker.options.archive_since_ms
+                         ? "the merge leaves behind the archived"
+                         : "this node's history lacked",
+                     until);
 }
 
 struct deleted_usage {

@@ -1,10 +1,12 @@
 #include "replica/ctl/cmd/cluster/former_log/merge_notes.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/clock.h"
 #include "common/request/key.h"
 #include "common/rules/phone_setting.h"
+#include "common/rules/phone_terms.h"
 #include "replica/block/component.h"
 #include "replica/ctl/cmd/cluster/former_log/added_positions.h"
 #include "replica/history/note_filter.h"
@@ -19,6 +21,8 @@ struct walk {
     uint64_t items;
     struct listed_key
         page[MERGE_BATCH_MAX]; /* the notes whose recalls are in the batch */
+    char terms[MERGE_BATCH_MAX]
+              [PHONE_NOTE_SIZE]; /* the values of those that were rewritten */
 };
 
 static bool is_same(struct msg_text a, struct msg_text b)
@@ -104,19 +108,39 @@ static void finish_page(struct walk *walk)
     merge_writer_commit(w);
 }
 
+/* A later merge must know that the name has a prefix. */
+static struct msg_text terms_with_site(struct msg_text value, const char *prefix,
+                                       char text[PHONE_NOTE_SIZE])
+{
+    struct phone_terms terms = phone_terms_parse(value);
+
+    snprintf(terms.site, sizeof terms.site, "%s", prefix);
+    return phone_terms_format(&terms, text);
+}
+
 static void queue_note(struct walk *walk, const struct listed_key *note)
 {
     struct merge_writer *w = walk->writer;
     struct msg_text name, of;
+    char key[OF_MAX_BYTES];
+    enum phone_note kind;
     bool is_wanted;
 
     note_op_split(&(struct op){.key = note->key, .key_len = note->key_len}, &name, &of);
     is_wanted = !note->hidden && !(is_same(name, phone_text(ADDED_POSITIONS_NOTE)) &&
                                    is_same(of, phone_text(ADDED_POSITIONS_LOCK_KEY)));
+    kind = phone_note_named(name.bytes, name.len);
+    if (is_wanted && kind != PHONE_NOTES) {
+        is_wanted = !merge_rename_is_superseded(&w->rename, kind, of);
+        of = merge_rename_key(&w->rename, of, key);
+    }
     walk->counts->notes += is_wanted;
     if (!merge_writer_next_is_due(w) || !is_wanted)
         return;
     walk->page[w->count] = *note;
+    if (kind == PHONE_NOTE_TERMS && of.bytes == key)
+        walk->page[w->count].value =
+            terms_with_site(note->value, w->rename.prefix, walk->terms[w->count]);
     merge_writer_match_spellings(
         w, merge_writer_queue(w, VERB_RECALL, name, of, phone_text("")));
     if (w->count == MERGE_BATCH_MAX)

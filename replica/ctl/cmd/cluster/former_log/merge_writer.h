@@ -5,7 +5,7 @@
 #ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_MERGE_WRITER_H
 #define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_MERGE_WRITER_H
 #include "common/rules/phone_notes.h"
-#include "replica/ctl/cmd/cluster/former_log/former_log.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_rename.h"
 #include "replica/ctl/lib/client/batch.h"
 
 enum { MERGE_BATCH_MAX = 512 };
@@ -14,6 +14,7 @@ enum { MERGE_BATCH_MAX = 512 };
 struct merge_writer {
     struct former_log *log;
     const json_t *status; /* of the running node */
+    struct merge_rename rename;
     bool failed;
     uint64_t item;   /* the number of the last item that was visited */
     uint64_t cursor; /* the cursor's value once the batch has been sent */

@@ -1,17 +1,20 @@
-/* replica/ctl/cmd/cluster/former_log/shared_phones.h: Finds the phones that a former log and the cluster both
- * have.
+/* replica/ctl/cmd/cluster/former_log/shared_phones.h: Finds the phones that a former log and the cluster
+ * both have, after the join. The comparison before it (merge_precheck.h) may be an hour old, or absent.
  *
  * Unless it is forced, a merge must not add events to a phone whose stay the cluster already bills.
- * Stays are billed from the log, which outlasts the totals, while a lock or a credit can outlast
- * the log. So a side has a phone if its state or its billed events name that phone. The calls that
- * this node has taken since the join are those of its own phones, and do not count. */
+ * The calls that this node has taken since the join are those of its own phones, and do not count. */
 #ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_SHARED_PHONES_H
 #define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_SHARED_PHONES_H
-#include "replica/ctl/cmd/cluster/former_log/former_log.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_rename.h"
 
-/* Prints each shared phone, and stores their number. Without --force, it first waits for the
- * cluster's history. `status` is that of the running node. It prints its own errors. */
-enum ctl_exit shared_phones_find(struct ctl *ctl, const json_t *status,
-                                 struct former_log *log, size_t *count);
+/* The cluster's latest check-out begins the open stay, so it must follow the calls of both sites. */
+#define SHARED_ROOMS_RULE                                                               \
+    "A room that has had its own guests at each site is billed wrongly, unless it is\n" \
+    "checked out before the merge, first at this site and then in the cluster.\n"
+
+/* Prints each shared phone, and stores their number. Adds this node's events since the join to
+ * `later`. Without --force, it first waits for the cluster's history. It prints its own errors. */
+enum ctl_exit shared_phones_find(struct ctl *ctl, const struct merge_rename *former,
+                                 struct site_phones *later, size_t *count);
 
 #endif

@@ -1,0 +1,47 @@
+#include "replica/ctl/cmd/cluster/former_log/join_marker.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/rules/phone_notes.h"
+
+#define EXPLANATION "This merge needs tallyctl 0.9.0 or later, which knows these options:"
+static_assert(sizeof EXPLANATION > NAME_MAX_BYTES, "it must stop older versions");
+
+size_t join_marker_format(const struct join_marker *marker,
+                          char text[JOIN_MARKER_TEXT_SIZE])
+{
+    const struct merge_options *options = &marker->options;
+
+    if (*options->prefix == '\0' && options->archive_since_ms == 0)
+        return (size_t)snprintf(text, JOIN_MARKER_TEXT_SIZE, "%s", marker->last_counter);
+    return (size_t)snprintf(text, JOIN_MARKER_TEXT_SIZE,
+                            "%s\n" EXPLANATION " prefix=%s archive-since=%" PRIu64,
+                            marker->last_counter, options->prefix,
+                            options->archive_since_ms);
+}
+
+static void copy_slice(char *to, size_t size, struct slice text)
+{
+    snprintf(to, size, "%.*s", (int)text.len, text.at);
+}
+
+/* Only the text that join_marker_format() writes is valid. */
+bool join_marker_parse(const char *text, size_t len, struct join_marker *marker)
+{
+    const struct slice all = {text, len}, counter = {text, slice_find(all, "\n")},
+                       rest = slice_from(all, counter.len);
+    const struct msg_text fields = {rest.at, (uint8_t)rest.len};
+    struct merge_options *options = &marker->options;
+    char expected[JOIN_MARKER_TEXT_SIZE];
+
+    copy_slice(marker->last_counter, sizeof marker->last_counter, counter);
+    copy_slice(options->prefix, sizeof options->prefix,
+               phone_note_field(fields, "prefix="));
+    options->archive_since_ms = phone_note_number(fields, "archive-since=");
+    return (*options->prefix == '\0' || site_prefix_valid(options->prefix)) &&
+           join_marker_format(marker, expected) == len &&
+           memcmp(expected, text, len) == 0;
+}

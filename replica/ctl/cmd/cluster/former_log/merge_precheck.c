@@ -1,0 +1,199 @@
+#include "replica/ctl/cmd/cluster/former_log/merge_precheck.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/request/key.h"
+#include "replica/ctl/cmd/cluster/former_log/added_positions.h"
+#include "replica/ctl/cmd/cluster/former_log/comparison.h"
+#include "replica/ctl/cmd/cluster/former_log/inventory.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_plan.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_rename.h"
+#include "replica/ctl/cmd/cluster/former_log/prefix_advice.h"
+#include "replica/ctl/cmd/cluster/former_log/shared_phones.h"
+
+struct run {
+    const struct merge_precheck *check;
+    struct former_log log;
+    struct merge_rename rename;
+    json_t *own;      /* the machine's inventory */
+    const char *site; /* TALLY_SITE at its last call, or "" */
+};
+
+/* ---- the plan ---- */
+
+static bool shares_blocks(const json_t *joined)
+{
+    json_t *streams;
+    bool shares = false;
+
+    if (json_object_size(joined) == 0)
+        return false;
+    streams = json_object();
+    (void)added_positions_of_node(streams);
+    for (void *at = json_object_iter(streams); at != NULL && !shares;
+         at = json_object_iter_next(streams, at))
+        shares = json_object_get(joined, json_object_iter_key(at)) != NULL;
+    json_decref(streams);
+    return shares;
+}
+
+/* If the cluster has part of this log, only counters are added, so shared phones do no harm. */
+static bool would_merge(const struct run *r)
+{
+    const json_t *cluster = r->check->inventory,
+                 *joined = json_object_get(cluster, "joined");
+
+    return merge_plan_choose(&(struct merge_facts){
+               .is_to_merge = true,
+               .log_id = r->log.id,
+               .former_cluster = r->log.cluster,
+               .cluster = json_get_text(cluster, "cluster", ""),
+               .former_claims = json_object_get(r->own, "joined"),
+               .cluster_claims = joined,
+               .shares_blocks = shares_blocks(joined)}) == MERGE_PLAN_MERGE;
+}
+
+/* ---- obstacles ---- */
+
+static bool is_in_call(struct ctl *ctl, const char *phone)
+{
+    json_t *response = NULL;
+    bool found;
+
+    (void)ctl_request(ctl, json_pack("{s:s, s:s}", "do", "phone", "phone", phone),
+                      &response);
+    found = json_array_size(json_object_get(response, "calls")) > 0;
+    json_decref(response);
+    return found;
+}
+
+/* A call keeps the name with which it began, and is counted when it ends. */
+static bool has_earlier_call(struct run *r)
+{
+    const struct merge_rename *rename = &r->rename;
+    char phone[KEY_ESCAPED_SIZE];
+
+    for (const struct site_phone *p = rename->phones.table; p != NULL; p = p->hh.next) {
+        key_escape(p->name.bytes, p->name.len, phone);
+        if (site_phones_is_renamed(&rename->phones, rename->prefix, p->name) &&
+            is_in_call(r->check->ctl, phone)) {
+            ctl_complain(
+                "phone %s is in a call without the prefix, which would be billed to that "
+                "name after the join. Let it end, and make a test call",
+                phone);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_prefix_problem(struct run *r)
+{
+    const char *prefix = r->rename.prefix;
+    const struct prefix_finding finding = prefix_check(&r->rename.phones, NULL, prefix);
+
+    if (*prefix != '\0' && comparison_uses_prefix(r->check->inventory, prefix)) {
+        ctl_complain(
+            "the cluster already uses the prefix %s. Choose another, unless both sides are "
+            "one site",
+            prefix);
+        return true;
+    }
+    prefix_advice_print(finding, *prefix != '\0' ? prefix : r->site);
+    return finding.problem != PREFIX_OK || has_earlier_call(r);
+}
+
+/* The options of the current command still apply. */
+static void print_command(const struct merge_precheck *check, const char *option,
+                          const char *value)
+{
+    const char *const *given = check->ctl->cmdline->option;
+    char token[INVITATION_TOKEN_SIZE];
+    const char *quote;
+
+    invitation_write_token(check->token, token);
+    quote = *token == '[' ? "'" : "";
+    fprintf(stderr, "    tallyctl cluster join %s%s%s --merge %s%s", quote, token, quote,
+            option, value);
+    if (given[CTL_OPT_ADDRESS] != NULL)
+        fprintf(stderr, " --address '%s'", given[CTL_OPT_ADDRESS]);
+    fputs(given[CTL_OPT_NO_INSTALL] != NULL ? " --no-install\n" : "\n", stderr);
+}
+
+static void print_next_commands(const struct run *r)
+{
+    const json_t *cluster = r->check->inventory;
+    char prefix[SITE_PREFIX_SIZE];
+
+    snprintf(prefix, sizeof prefix, "%s", *r->site != '\0' ? r->site : "b-");
+    for (char letter = 'b'; letter <= 'z' && comparison_uses_prefix(cluster, prefix);
+         letter++)
+        snprintf(prefix, sizeof prefix, "%c-", letter);
+    fprintf(
+        stderr,
+        "If those are different phones, follow \"Sites with the same extensions\" in cluster.md:\n"
+        "set TALLY_SITE=%s in this site's Asterisk, make a test call, and run:\n",
+        prefix);
+    print_command(r->check, "--prefix ", prefix);
+    fputs("If each name is the same phone at both sites, unite their totals and bills:\n",
+          stderr);
+    print_command(r->check, "--force", "");
+    fputs(SHARED_ROOMS_RULE, stderr);
+}
+
+/* ---- the sequence ---- */
+
+static bool read_log(struct run *r)
+{
+    const struct merge_precheck *check = r->check;
+    const struct site_phone *last;
+
+    if (!former_log_open_current(&r->log, check->ctl, check->status) ||
+        !former_log_choose_options(&r->log, check->status,
+                                   check->ctl->cmdline->option[CTL_OPT_PREFIX]))
+        return false;
+    r->rename.prefix = r->log.marker.options.prefix;
+    r->own = inventory_of_log(&r->log, check->status, &r->rename.phones);
+    last = prefix_last_caller(&r->rename.phones, r->rename.prefix);
+    r->site = last != NULL ? last->site : "";
+    return r->own != NULL && merge_rename_load(&r->rename, &r->log);
+}
+
+static bool compare(struct run *r)
+{
+    const json_t *cluster = r->check->inventory;
+    size_t shared = 0;
+    bool has_problem;
+
+    if (cluster == NULL)
+        ctl_complain(
+            "warning: cannot compare this machine's data with the cluster's first, because "
+            "the inviting node runs 0.8.0 or earlier, or could not list its names. Phones "
+            "are compared after the join, and limits not at all");
+    else if (!would_merge(r))
+        return true;
+    else if (!comparison_print(&(struct comparison){r->own, cluster, &r->rename.phones,
+                                                    r->rename.prefix, r->site},
+                               &shared))
+        return false;
+    merge_rename_print(&r->rename);
+    has_problem = has_prefix_problem(r);
+    if (r->check->ctl->cmdline->option[CTL_OPT_FORCE] != NULL)
+        return true;
+    if (shared > 0)
+        print_next_commands(r);
+    return shared == 0 && !has_problem;
+}
+
+bool merge_precheck_run(const struct merge_precheck *check, struct merge_options *options)
+{
+    struct run r = {.check = check};
+    const bool ok = read_log(&r) && compare(&r);
+
+    *options = r.log.marker.options;
+    json_decref(r.own);
+    merge_rename_clear(&r.rename);
+    former_log_close(&r.log);
+    return ok;
+}

@@ -1,0 +1,34 @@
+/* replica/ctl/cmd/cluster/former_log/merge_rename.h: Puts a site's prefix before the names of its phones, as a merge
+ * carries their data. The former log is not changed. */
+#ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_MERGE_RENAME_H
+#define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_MERGE_RENAME_H
+#include "replica/ctl/cmd/cluster/former_log/former_log.h"
+#include "replica/ctl/cmd/cluster/former_log/site_phones.h"
+
+/* Zero-initialize it, and set `prefix` and `phones.country`. With the prefix "", it renames nothing. */
+struct merge_rename {
+    const char *prefix;
+    struct site_phones phones;
+    json_t *quotas;   /* the set of quotas that have a renamed key */
+    json_t *receipts; /* the new id of each logged correction's receipt, by its old id */
+    uint64_t dropped_receipts;
+};
+
+/* Finds the quotas and receipts. `phones` must have been read. It prints its own errors. */
+bool merge_rename_load(struct merge_rename *r, struct former_log *log);
+void merge_rename_clear(struct merge_rename *r);
+/* Prints the phones and quotas that are renamed, and the keys of the rules' quotas that are not. */
+void merge_rename_print(const struct merge_rename *r);
+
+/* Returns the key under which a quota or a phone's note is carried, which may be in `buffer`. */
+struct msg_text merge_rename_key(const struct merge_rename *r, struct msg_text of,
+                                 char buffer[OF_MAX_BYTES]);
+/* Returns true if the log has this note of a phone under its prefixed name too, which is newer. */
+bool merge_rename_is_superseded(const struct merge_rename *r, enum phone_note note,
+                                struct msg_text of);
+/* A receipt has only a hash of its payment's id and key, so its new id is computed from the logged
+ * correction. Returns false if the log lacks that, and the receipt has to stay behind because it
+ * could suppress a payment for the other site's phone. */
+bool merge_rename_receipt(struct merge_rename *r, const char *quota, struct id *id);
+
+#endif

@@ -1,0 +1,33 @@
+/* replica/ctl/cmd/cluster/former_log/prefix_check.h: Decides whether a site's phones can be merged under a prefix, or
+ * without one. No I/O. */
+#ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_PREFIX_CHECK_H
+#define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_PREFIX_CHECK_H
+#include "replica/ctl/cmd/cluster/former_log/site_phones.h"
+
+enum prefix_problem {
+    PREFIX_OK,
+    PREFIX_MISSING, /* The PBX has one, but the merge has none, and an earlier phone lacks it. */
+    PREFIX_UNTESTED, /* There are phones to rename, and the log has no call. */
+    PREFIX_LAST_CALL, /* The last call lacked it, so the next would be billed to the other site. */
+    /* A phone was checked out while it had calls under both names. That check-out billed one name,
+     * but would end the stay of both. */
+    PREFIX_CHECK_OUT,
+    /* A name is a phone number, which is stored in its international form. The dialplan puts the
+     * prefix before the PBX's own spelling, which may differ. */
+    PREFIX_NUMBER,
+};
+
+struct prefix_finding {
+    enum prefix_problem problem;
+    const struct site_phone *phone; /* an example; NULL with PREFIX_OK */
+};
+
+/* Returns the phone that has made the last call, or NULL. */
+const struct site_phone *prefix_last_caller(const struct site_phones *phones,
+                                            const char *prefix);
+/* `prefix` is that of the merge, or "". `later` has the events that the machine has logged since
+ * it joined, or is NULL before that. */
+struct prefix_finding prefix_check(const struct site_phones *former,
+                                   const struct site_phones *later, const char *prefix);
+
+#endif

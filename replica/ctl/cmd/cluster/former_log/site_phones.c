@@ -1,0 +1,270 @@
+#include "replica/ctl/cmd/cluster/former_log/site_phones.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/request/join_notes.h"
+#include "common/request/key.h"
+#include "common/request/phone_lock.h"
+#include "common/rules/phone_terms.h"
+#include "replica/history/carried_event.h"
+
+/* ---- the table ---- */
+
+static bool is_valid(struct msg_text name)
+{
+    return name.len <= OF_MAX_BYTES && phone_lock_applies(name);
+}
+
+static bool is_number(struct msg_text name)
+{
+    return slice_span((struct slice){name.bytes, name.len}, SLICE_DIGITS) == name.len;
+}
+
+static struct key_spelling normalize(const struct site_phones *phones,
+                                     struct msg_text name)
+{
+    char key[OF_MAX_BYTES];
+    const struct msg_request lock =
+        phone_note_recall(PHONE_NOTE_LOCK, name, phones->country, key);
+    struct key_spellings all;
+
+    key_spellings(&lock, &all);
+    return all.key[all.canonical];
+}
+
+static struct site_phone *lookup(const struct site_phones *phones,
+                                 const struct key_spelling *key)
+{
+    struct site_phone *phone;
+
+    HASH_FIND(hh, phones->table, key->bytes, key->len, phone);
+    return phone;
+}
+
+static struct site_phone *find_or_add(struct site_phones *phones, struct msg_text name)
+{
+    const struct key_spelling key = normalize(phones, name);
+    struct site_phone *phone = lookup(phones, &key);
+
+    if (phone != NULL)
+        return phone;
+    phone = calloc(1, sizeof *phone + key.len + name.len);
+    if (phone != NULL) {
+        memcpy(phone->bytes, key.bytes, key.len);
+        memcpy(phone->bytes + key.len, name.bytes, name.len);
+        phone->name = (struct msg_text){phone->bytes + key.len, name.len};
+        HASH_ADD_KEYPTR(hh, phones->table, phone->bytes, key.len, phone);
+        if (phone->hh.tbl != NULL)
+            return phone;
+    }
+    free(phone);
+    phones->out_of_memory = true;
+    return NULL;
+}
+
+void site_phones_clear(struct site_phones *phones)
+{
+    struct site_phone *phone = phones->table, *next;
+
+    HASH_CLEAR(hh, phones->table);
+    for (; phone != NULL; phone = next) {
+        next = phone->hh.next;
+        free(phone);
+    }
+    *phones = (struct site_phones){.country = phones->country};
+}
+
+/* ---- facts ---- */
+
+static void mark_existing(struct site_phones *phones, struct site_phone *phone)
+{
+    if (!phone->exists)
+        ++*(is_number(phone->name) ? &phones->numbers : &phones->names);
+    phone->exists = true;
+}
+
+static void read_terms(struct site_phones *phones, struct site_phone *phone,
+                       struct msg_text value)
+{
+    phones->with_terms += !phone->has_terms;
+    phone->has_terms = true;
+    memcpy(phone->site, phone_terms_parse(value).site, sizeof phone->site);
+}
+
+bool site_phones_add(struct site_phones *phones, struct msg_text name)
+{
+    struct site_phone *phone = is_valid(name) ? find_or_add(phones, name) : NULL;
+
+    if (phone != NULL)
+        mark_existing(phones, phone);
+    return !phones->out_of_memory;
+}
+
+bool site_phones_declare(struct site_phones *phones, struct msg_text name,
+                         enum phone_note note, struct msg_text value)
+{
+    struct site_phone *phone = is_valid(name) ? find_or_add(phones, name) : NULL;
+
+    if (phone == NULL)
+        return !phones->out_of_memory;
+    phone->is_declared = true;
+    phone->notes |= note != PHONE_NOTES ? 1U << note : 0;
+    if (note == PHONE_NOTE_TERMS)
+        read_terms(phones, phone, value);
+    return true;
+}
+
+bool site_phones_is_rule_quota(struct msg_text name)
+{
+    for (enum term term = 0; term < TERMS; term++)
+        if (slice_equals((struct slice){name.bytes, name.len}, term_specs[term].quota))
+            return true;
+    return false;
+}
+
+static bool is_fraud_cap(const struct event *event)
+{
+    return slice_equals((struct slice){event->name.bytes, event->name.len},
+                        PHONE_LOCK_QUOTA);
+}
+
+/* A lock is a count of the fraud cap too, and an operator can set one. */
+static bool is_call(const struct event *event, bool is_terms)
+{
+    if (is_terms)
+        return !join_note_is_copy(&event->id);
+    return event->change == EVENT_COUNT && !event->is_carried && !is_fraud_cap(event);
+}
+
+bool site_phones_add_event(void *arg, const struct event *event)
+{
+    struct site_phones *phones = arg;
+    const bool is_note = event->kind == EVENT_NOTE,
+               is_billed = carried_event_applies(event) &&
+                           (is_note || site_phones_is_rule_quota(event->name)),
+               is_terms = is_note && event->change == EVENT_REMEMBER &&
+                          phone_note_named(event->name.bytes, event->name.len) ==
+                              PHONE_NOTE_TERMS;
+    struct site_phone *phone = (is_billed || is_terms) && is_valid(event->of)
+                                   ? find_or_add(phones, event->of)
+                                   : NULL;
+
+    if (phone == NULL)
+        return !phones->out_of_memory;
+    phones->events++;
+    phone->is_declared |= is_note || is_fraud_cap(event);
+    if (is_terms) {
+        read_terms(phones, phone, event->text);
+    } else {
+        mark_existing(phones, phone);
+        phone->has_bill = true;
+    }
+    if (is_note && is_billed)
+        phone->last_check_out = phones->events;
+    if (!is_note && phone->first_count == 0)
+        phone->first_count = phones->events;
+    if (is_call(event, is_terms))
+        phone->last_call = phones->events;
+    return true;
+}
+
+/* ---- queries ---- */
+
+/* A phone number is taken to be spelled as it is stored, which prefix_check.h verifies. */
+static struct msg_text with_prefix(const struct site_phones *phones, const char *prefix,
+                                   struct msg_text name, char buffer[OF_MAX_BYTES])
+{
+    char key[OF_MAX_BYTES + 1];
+    const size_t len = strlen(prefix) + name.len;
+    const enum site_prefix_result result = site_prefix_apply(
+        prefix, (struct slice){name.bytes, name.len}, phones->country, key);
+
+    if (result == SITE_PREFIX_AMBIGUOUS && len <= OF_MAX_BYTES)
+        snprintf(key, sizeof key, "%s%.*s", prefix, name.len, name.bytes);
+    else if (result != SITE_PREFIX_ADDED)
+        return name;
+    memcpy(buffer, key, len);
+    return (struct msg_text){buffer, (uint8_t)len};
+}
+
+const struct site_phone *site_phones_find(const struct site_phones *phones,
+                                          struct msg_text name)
+{
+    const struct site_phone *phone;
+    struct key_spelling key;
+
+    if (!is_valid(name))
+        return NULL;
+    key = normalize(phones, name);
+    phone = lookup(phones, &key);
+    return phone != NULL && phone->exists ? phone : NULL;
+}
+
+const struct site_phone *site_phones_find_prefixed(const struct site_phones *phones,
+                                                   const char *prefix,
+                                                   struct msg_text name)
+{
+    char buffer[OF_MAX_BYTES];
+    const struct msg_text prefixed = with_prefix(phones, prefix, name, buffer);
+
+    return prefixed.len != name.len ? site_phones_find(phones, prefixed) : NULL;
+}
+
+bool site_phones_has_prefix(const struct site_phone *phone, const char *prefix)
+{
+    return *prefix != '\0' &&
+           slice_starts_with((struct slice){phone->name.bytes, phone->name.len}, prefix);
+}
+
+bool site_phones_is_phone(const struct site_phones *phones, const char *prefix,
+                          const struct site_phone *phone)
+{
+    if (phone->is_declared || site_phones_has_prefix(phone, prefix) ||
+        site_phones_find_prefixed(phones, prefix, phone->name) != NULL)
+        return true;
+    if (key_is_phone(phone->name.bytes, phone->name.len, phones->country))
+        return false;
+    return is_number(phone->name) ||
+           (phones->with_terms == 0 && phones->names > phones->numbers);
+}
+
+bool site_phones_is_other_key(const struct site_phones *phones, const char *prefix,
+                              const struct site_phone *phone)
+{
+    return *prefix != '\0' && !site_phones_is_phone(phones, prefix, phone);
+}
+
+struct msg_text site_phones_rename(const struct site_phones *phones, const char *prefix,
+                                   struct msg_text name, char buffer[OF_MAX_BYTES])
+{
+    const struct site_phone *phone =
+        *prefix != '\0' ? site_phones_find(phones, name) : NULL;
+
+    return phone != NULL && *phone->site == '\0' &&
+                   site_phones_is_phone(phones, prefix, phone)
+               ? with_prefix(phones, prefix, name, buffer)
+               : name;
+}
+
+bool site_phones_is_renamed(const struct site_phones *phones, const char *prefix,
+                            struct msg_text name)
+{
+    char buffer[OF_MAX_BYTES];
+
+    return site_phones_rename(phones, prefix, name, buffer).len != name.len;
+}
+
+struct msg_text site_phones_merged_name(const struct site_phones *phones,
+                                        const char *prefix,
+                                        const struct site_phone *phone,
+                                        char buffer[OF_MAX_BYTES])
+{
+    const struct msg_text name = site_phones_rename(phones, prefix, phone->name, buffer);
+
+    return phone->exists &&
+                   (name.len == phone->name.len || site_phones_find(phones, name) == NULL)
+               ? name
+               : phone_text("");
+}

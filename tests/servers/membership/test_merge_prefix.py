@@ -1,0 +1,234 @@
+"""Tests of `tallyctl cluster join --merge --prefix`, and of the archived calls that a merge carries."""
+
+import os
+import signal
+from pathlib import Path
+
+import pytest
+
+from support.guards import GuardedCall
+from support.harness import call, eventually, run
+from support.merging_sites import (MergeTest, bill, dial, next_fatal_batch, progress_of, retire_log, rows,
+                                   start_doomed_merge)
+from support.phones import lock, locked
+from support.releases import WITH_MERGES, programs_of
+from support.shifted_clock import DAY
+from support.timed_nodes import wait_in_sync
+
+PREFIX = "--merge", "--prefix", "b-"
+
+
+def pay(node, phone, amount, payment):
+    node.ctl(*f"add prepaid -{amount} --of {phone} --per none --id {payment} --reason paid".split())
+
+
+def totals(node, quota):
+    return {row["of"]: row["total"] for row in rows(node, f"quotas {quota}") if row["total"]}
+
+
+def stays(node, phone):
+    return [row["to_bill"] for row in rows(node, f"stays {phone}")]
+
+
+class InterruptedTest(MergeTest):
+    def interrupt(self, node, member, record, *options):
+        """Kills a merge once its progress has that text."""
+        invitation, fatal_batch, stored = [*member.invite(), *options], 1, []
+        while record not in str(stored):
+            with start_doomed_merge(node, fatal_batch, *invitation) as command:
+                self.assertEqual(command.wait(), -signal.SIGKILL)
+            before, stored = stored, progress_of(node)
+            fatal_batch, invitation = next_fatal_batch(fatal_batch, stored != before), ()
+
+    def assertStopsTheLastRelease(self, node):
+        before = progress_of(node), node.status()["old_logs"], rows(node, "counters")
+        for option in "--merge", "--add", "--drop":
+            done = run(os.path.join(programs_of(WITH_MERGES), "tallyctl"), "-c", node.conf, "cluster", "join", option,
+                       env=node.env, check=False)
+            self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertEqual((progress_of(node), node.status()["old_logs"], rows(node, "counters")), before)
+
+
+class Renaming(InterruptedTest):
+    def test_phones_keep_their_data_under_the_prefix_and_other_keys_their_names(self):
+        office, branch = self.site("office"), self.site("branch")
+        pay(office, "205", 100, "payment-1")
+        for phone, minutes in ("205", 10), ("202", 60), ("203", 1), ("204", 1):
+            dial(office, phone, minutes)
+        dial(branch, "202", 7)
+        branch.ctl("check-out", "202")
+        for phone, payment, amount in ("205", 1, 50), ("205", 2, 30), ("405", 3, 20), ("office", 4, 40):
+            pay(branch, phone, amount, f"payment-{payment}")
+        for phone, minutes in ("202", 9), ("205", 5), ("203", 1), ("Desk", 4), ("no-phone", 2):
+            dial(branch, phone, minutes)
+        lock(branch, "204")
+        for command in ("lock 203", "phone 202 --minutes 20", "phone Desk --minutes 50", "check-out Desk",
+                        "remember dnd=on --of 202", "count abroad --of 202 --per month --by 3",
+                        "count abroad --of customer7 --per month --by 2", "count cards --of 0305550123 --per month"):
+            branch.ctl(*command.split())
+        dial(branch, "202", 2, site="b-")
+        call(branch, "count", ("prepaid", "of=office", "by=1"))
+        branch.ctl(*"phone b-Desk --minutes 6 --force".split())
+
+        preview = self.join(branch, office, "--prefix", "b-", code=1)
+        for said in preview, self.join(branch, office, *PREFIX):
+            self.assertRegex(said, "prefix b-: 202, 203, 204, 205, 405, Desk tallyctl: quotas in which they are renamed: "
+                                   "abroad, minutes, prepaid, toll-fraud tallyctl: [^:]*keep their names: office( |$)")
+        wait_in_sync(office, branch)
+        self.assertEqual(totals(office, "minutes"), {"202": 60, "203": 1, "204": 1, "205": 10, "b-202": 11, "b-203": 1,
+                                                     "b-205": 5, "no-phone": 2})
+        self.assertEqual((totals(office, "abroad"), totals(office, "cards"), rows(office, "notes dnd")[0]["of"]),
+                         ({"b-202": 3, "customer7": 2}, {"49305550123": 1}, "202"))
+        self.assertEqual((stays(office, "b-202"), stays(office, "202"), bill(office)), ([11, 7], [60], bill(branch)))
+        self.assertEqual((dial(branch, "203", site="b-"), dial(office, "203"), list(locked(office))),
+                         ("locked", "allowed", ["b-204"]))
+        self.assertEqual([dial(branch, "202", 9, site="b-") for _ in range(2)], ["allowed", "no-minutes"])
+        self.assertIn("site=b-", office.ctl("recall", "TALLY_terms", "--of", "b-205").stdout)
+
+        for node, phone, amount, payment in ((branch, "b-205", 50, 1), (office, "b-205", 30, 2), (office, "205", 100, 1),
+                                             (office, "office", 40, 4), (office, "205", 30, 2)):
+            pay(node, phone, amount, f"payment-{payment}")
+        wait_in_sync(office, branch)
+        self.assertEqual(totals(office, "prepaid"), {"205": -120, "b-205": -75, "b-405": -20, "office": -39})
+        branch.ctl("check-out", "b-Desk", "--undo")
+        self.assertEqual((stays(branch, "b-Desk")[0], dial(branch, "Desk", 2, site="b-"), dial(branch, "Desk", site="b-")),
+                         (4, "allowed", "no-minutes"))
+
+    def test_named_phones_are_renamed_at_a_site_without_the_rules(self):
+        office, branch = self.site("office"), self.site("branch")
+        for node, phone, minutes in (office, "bob", 9), (branch, "alice", 1), (branch, "bob", 2), (branch, "b-alice", 4):
+            node.use("minutes", phone, minutes)
+        self.join(branch, office, *PREFIX)
+        self.assertEqual(totals(branch, "minutes"), {"bob": 9, "b-alice": 5, "b-bob": 2})
+
+    def test_a_payment_that_the_log_no_longer_has_suppresses_none_at_the_other_site(self):
+        office, branch = self.site("office"), self.site("branch", "[log]\nkeep-size = 0\n")
+        pay(branch, "205", 50, "payment-1")
+        retire_log(branch)
+        eventually(lambda: not list(Path(branch.file("log")).glob("*.old")))
+        dial(branch, "202", site="b-")
+        self.assertIn("no longer has 1 of the payments", self.join(branch, office, *PREFIX))
+        pay(branch, "205", 50, "payment-1")
+        self.assertEqual(totals(branch, "prepaid"), {"205": -50, "b-205": -50})
+
+    def test_a_resumed_merge_keeps_its_prefix_and_stops_0_8_0(self):
+        office, branch = self.sites()
+        branch.ctl("count", "tickets")
+        dial(branch, "201", 2, site="b-")
+        self.interrupt(branch, office, "merge-", "--prefix", "b-")
+        self.assertStopsTheLastRelease(branch)
+        self.assertIn("begun with the prefix b-", self.join(branch, None, "--merge", "--prefix", "c-", code=1))
+        self.join(branch, None, "--merge")
+        self.assertEqual(totals(branch, "minutes"), {"201": 60, "b-201": 2, "b-401": 40, "b-405": 20})
+
+    def test_a_prefix_completes_a_merge_that_has_stopped_after_the_join(self):
+        office, branch = self.sites()
+        dial(branch, "201", 3)
+        self.assertIn("cluster join --merge --prefix b-", self.join(branch, office, "--merge", code=1, compares=False))
+        self.assertIn("counted for 201, without the prefix", self.join(branch, None, *PREFIX, code=1))
+        dial(branch, "201", 2, site="b-")
+        self.join(branch, None, *PREFIX)
+        self.assertEqual([bill(branch, "--of", phone) for phone in ("201", "b-201")], [(60, 0), (5, 0)])
+
+
+class Refusals(MergeTest):
+    def assertRefused(self, branch, office, text, options=PREFIX):
+        said = self.join(branch, office, *options, code=1)
+        self.assertRegex(said, f"{text}.*nothing has changed")
+        self.assertIsNone(branch.status()["nodes"])
+
+    def test_the_last_call_must_have_the_prefix_and_no_earlier_one_may_be_running(self):
+        office, branch = self.sites()
+        self.assertRefused(branch, office, "counted for 405, without the prefix")
+        running = GuardedCall(branch, "prepaid,of=405", "max=0")
+        running.allowed()
+        dial(branch, "401", site="b-")
+        self.assertRefused(branch, office, "phone 405 is in a call")
+        running.hang_up(1)
+        dial(branch, "402", site="b-")
+        self.assertRefused(branch, office, "TALLY_SITE=b-, but earlier phones such as 401 lack", ["--merge"])
+        self.assertRefused(branch, office, "counted for b-402, without the prefix", ["--merge", "--prefix", "c-"])
+        branch.use("minutes", "401", 1)
+        self.assertRefused(branch, office, "counted for 401")
+        self.join(branch, office, *PREFIX, "--force")
+        self.assertEqual(bill(branch, "--of", "b-401"), (42, 0))
+
+    def test_a_check_out_in_between_is_refused_and_its_advice_bills_each_call_once(self):
+        office, branch = self.sites()
+        dial(branch, "401", 2, site="b-")
+        branch.ctl("check-out", "401")
+        self.assertRefused(branch, office, "phone 401 was checked out after.*Check out 401 and then b-401")
+        self.assertIn(" 2 to bill", branch.ctl("check-out", "b-401").stdout)
+        self.join(branch, office, *PREFIX, "--force")
+        dial(branch, "401", 3, site="b-")
+        self.assertEqual((stays(branch, "b-401")[0], totals(branch, "minutes")["b-401"]), (3, 3))
+
+    def test_a_prefix_that_the_cluster_uses_is_refused(self):
+        office, branch = self.sites()
+        dial(office, "777", site="b-")
+        dial(branch, "401", site="b-")
+        self.assertRefused(branch, office, "already uses the prefix b-")
+
+    def test_a_prefix_must_be_valid_and_belongs_to_a_merge(self):
+        branch = self.site("branch")
+        for options in ("--merge", "--prefix", "B"), ("--add", "--prefix", "b-"), ("--merge", "--prefix", ""):
+            self.assertIn("--prefix", self.join(branch, None, *options, code=2))
+
+    def test_prefix_still_abbreviates_prefixes_in_an_import(self):
+        branch, path = self.site("branch"), Path(self.folder, "barred.csv")
+        path.write_text("key,value\n0900,yes\n", encoding="ascii")
+        branch.ctl("notes", "barred", "--prefix", "--import", str(path), "--yes")
+        self.assertEqual([row["of"] for row in rows(branch, "notes barred")], ["0900*"])
+
+
+@pytest.mark.slow
+class Archive(InterruptedTest):
+    def archive(self, node):
+        retire_log(node)
+        eventually(lambda: not list(Path(node.file("log")).glob("*.old")), 30, "the segments are archived")
+
+    def sites_with_archived_calls(self):
+        """The branch has 1 minute in November, 2 in December and 4 in January, and 8 that are not archived."""
+        office, branch = self.site("office"), self.archiving_site("branch")
+        for minutes in 1, 2, 4:
+            branch.use("minutes", "401", minutes)
+            self.archive(branch)
+            self.clock.elapse(30 * DAY if minutes < 4 else 20 * DAY)
+        branch.use("minutes", "401", 8)
+        office.use("minutes", "201", 60)
+        return office, branch
+
+    def test_this_month_and_the_last_arrive_also_if_the_merge_is_resumed_a_month_later(self):
+        office, branch = self.sites_with_archived_calls()
+        self.interrupt(branch, office, "events=")
+        self.assertStopsTheLastRelease(branch)
+        self.clock.elapse(30 * DAY)
+        moved = [path.rename(path.with_name(f"moved-{path.name}")) for path in branch.archive.glob("*.log")]
+        self.assertIn("Mount or restore the archive", self.join(branch, None, "--merge", code=1))
+        for path in moved:
+            path.rename(path.with_name(path.name.removeprefix("moved-")))
+        self.assertIn("archived calls from before 2037-12-01", self.join(branch, None, "--merge"))
+        wait_in_sync(office, branch)
+        self.assertEqual([bill(office, "--month", month) for month in ("2037-11", "2037-12", "2038-01")],
+                         [(0, 4), (2, 0), (72, 0)])
+
+    def test_a_young_archive_leaves_no_gap_and_its_phones_are_compared(self):
+        office, branch = self.site("office"), self.archiving_site("branch")
+        for node in office, branch:
+            node.use("minutes", "401", 40)
+        self.archive(branch)
+        self.clock.elapse(30 * DAY)
+        self.assertIn("a phone 401", self.join(branch, office, "--merge", code=1))
+        branch.use("minutes", "b-401", 5)
+        self.join(branch, office, *PREFIX)
+        wait_in_sync(office, branch)
+        self.assertEqual((bill(office), stays(office, "b-401")), ((85, 0), [45]))
+
+    def test_a_merge_that_0_8_0_began_resumes_without_the_archive(self):
+        office, branch = self.sites_with_archived_calls()
+        current, branch.programs = branch.programs, programs_of(WITH_MERGES)
+        self.interrupt(branch, office, "events=")
+        branch.programs = current
+        self.assertIn("lacked calls", self.join(branch, None, "--merge"))
+        wait_in_sync(office, branch)
+        self.assertEqual((bill(office, "--since", "1d"), bill(office, "--month", "this")), ((68, 0), (68, 4)))
