@@ -79,7 +79,8 @@ class SameExtensions(MergeTest):
 
     def assertRefused(self, office, *phones):
         dialed, calls = office.carrier_calls(), [office[phone].call(number_on(0)) for phone in phones]
-        self.assertEqual(([call.result() for call in calls], office.carrier_calls()), ([FORBIDDEN] * len(phones), dialed))
+        self.assertEqual([call.result() for call in calls], [FORBIDDEN] * len(phones))
+        self.assertEqual(office.carrier_calls(), dialed)
 
     def test_each_phone_keeps_its_credit_lock_stay_and_month(self):
         nodes = head, branch = self.site("head"), self.site("branch")

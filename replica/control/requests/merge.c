@@ -3,6 +3,8 @@
  *   {"do": "shared-phone", "phone": PHONE}
  *       "shared": the outbound rules know that phone from another node. This node's own calls
  *       since its join do not count.
+ *   {"do": "level-proof"}
+ *       "proven": a new node can store merged totals without having reached every member.
  *   {"do": "add-gaps", "gaps": TEXT}
  *       Adds lines to the file `gaps`, which only the state process may write. */
 #include <fcntl.h>
@@ -13,6 +15,7 @@
 #include "replica/control/phone_request.h"
 #include "replica/control/request_handler.h"
 #include "replica/core/entry_authors.h"
+#include "replica/core/quota_corrections.h"
 #include "replica/dir/gap_files.h"
 #include "replica/dir/state_dir.h"
 #include "replica/output/json_get.h"
@@ -70,6 +73,12 @@ static json_t *do_shared_phone(const struct control_view *view, const json_t *js
     return json_pack("{s:b}", "shared", phone.len > 0 && is_shared(view, phone));
 }
 
+static json_t *do_level_proof(const struct control_view *view, const json_t *json)
+{
+    (void)json;
+    return json_pack("{s:b}", "proven", core_quota_level_is_proven(view->core));
+}
+
 static json_t *do_add_gaps(const struct control_view *view, const json_t *json)
 {
     const char *text = json_get_text(json, "gaps", NULL);
@@ -95,5 +104,7 @@ static json_t *do_add_gaps(const struct control_view *view, const json_t *json)
 
 const struct control_request control_shared_phone_request = {
     .name = "shared-phone", .handler = do_shared_phone, .members = {"phone"}};
+const struct control_request control_level_proof_request = {.name = "level-proof",
+                                                            .handler = do_level_proof};
 const struct control_request control_add_gaps_request = {
     .name = "add-gaps", .handler = do_add_gaps, .members = {"gaps"}};

@@ -36,6 +36,12 @@ bool core_quota_awaits_member(const struct core *core, const struct msg_request 
     return core_read_level(core) >= READS_QUOTAS && quota_level_blocks(core, write);
 }
 
+bool core_quota_level_is_proven(const struct core *core)
+{
+    return core_data_proves_level(core, READS_QUOTAS) &&
+           !core_has_member_below(core, READS_QUOTAS);
+}
+
 uint64_t core_quota_receipts_ms(const struct core *core)
 {
     return core_receipts_ms(core);

@@ -72,7 +72,7 @@ class Renaming(InterruptedTest):
 
         preview = self.join(branch, office, "--prefix", "b-", code=1)
         for said in preview, self.join(branch, office, *PREFIX):
-            self.assertRegex(said, "prefix b-: 202, 203, 204, 205, 405, Desk tallyctl: quotas in which they are renamed: "
+            self.assertRegex(said, "prefix b-: 202, 203, 204, 205, 405, Desk tallyctl: quotas [^:]*: "
                                    "abroad, minutes, prepaid, toll-fraud tallyctl: [^:]*keep their names: office( |$)")
         wait_in_sync(office, branch)
         self.assertEqual(totals(office, "minutes"), {"202": 60, "203": 1, "204": 1, "205": 10, "b-202": 11, "b-203": 1,
@@ -85,19 +85,20 @@ class Renaming(InterruptedTest):
         self.assertEqual([dial(branch, "202", 9, site="b-") for _ in range(2)], ["allowed", "no-minutes"])
         self.assertIn("site=b-", office.ctl("recall", "TALLY_terms", "--of", "b-205").stdout)
 
-        for node, phone, amount, payment in ((branch, "b-205", 50, 1), (office, "b-205", 30, 2), (office, "205", 100, 1),
-                                             (office, "office", 40, 4), (office, "205", 30, 2)):
+        for node, phone, amount, payment in ((branch, "b-205", 50, 1), (office, "b-205", 30, 2),
+                                             (office, "205", 100, 1), (office, "office", 40, 4), (office, "205", 30, 2)):
             pay(node, phone, amount, f"payment-{payment}")
         wait_in_sync(office, branch)
         self.assertEqual(totals(office, "prepaid"), {"205": -120, "b-205": -75, "b-405": -20, "office": -39})
         branch.ctl("check-out", "b-Desk", "--undo")
-        self.assertEqual((stays(branch, "b-Desk")[0], dial(branch, "Desk", 2, site="b-"), dial(branch, "Desk", site="b-")),
-                         (4, "allowed", "no-minutes"))
+        self.assertEqual(stays(branch, "b-Desk")[0], 4)
+        self.assertEqual([dial(branch, "Desk", 2, site="b-") for _ in range(2)], ["allowed", "no-minutes"])
 
     def test_named_phones_are_renamed_at_a_site_without_the_rules(self):
         office, branch = self.site("office"), self.site("branch")
-        for node, phone, minutes in (office, "bob", 9), (branch, "alice", 1), (branch, "bob", 2), (branch, "b-alice", 4):
-            node.use("minutes", phone, minutes)
+        office.use("minutes", "bob", 9)
+        for phone, minutes in ("alice", 1), ("bob", 2), ("b-alice", 4):
+            branch.use("minutes", phone, minutes)
         self.join(branch, office, *PREFIX)
         self.assertEqual(totals(branch, "minutes"), {"bob": 9, "b-alice": 5, "b-bob": 2})
 

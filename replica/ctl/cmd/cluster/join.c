@@ -51,6 +51,7 @@ struct join {
     char key[KEY_HEX_SIZE]; /* the public key in the join request, in hex */
     struct join_response response;
     struct merge_options options;
+    bool level_is_proven; /* by the cluster's data, according to its inventory */
 };
 
 static const json_t *node_list(const json_t *status)
@@ -313,6 +314,7 @@ static bool compare_sites(struct join *j)
                         &(struct merge_precheck){j->ctl, j->status, inventory, &j->token},
                         &j->options);
 
+    j->level_is_proven = json_get_true(inventory, "level_proven");
     json_decref(inventory);
     if (!ok && j->merge)
         ctl_complain("nothing has changed, and the join token is still unused");
@@ -375,15 +377,15 @@ static bool can_reach_inviter(const struct join *j)
            ctl_cluster_check_inviter(inviter);
 }
 
-/* A new node stores no credit until it has reached every member. Without this check, a merge would
- * stall after the machine's own data has been set aside. */
+/* Unless the cluster's data proves the members' read level, a new node stores no credit until it has
+ * reached them all. Without this check, a merge would stall after the machine's log is replaced. */
 static bool can_reach_all_members(const struct join *j)
 {
     const struct roster *roster = &j->response.roster;
     struct public_key self = {{0}};
 
     (void)line_fields_parse_key(j->key, &self);
-    for (size_t i = 0; i < roster->count; i++) {
+    for (size_t i = 0; i < roster->count && !j->level_is_proven; i++) {
         const struct roster_node *node = &roster->node[i];
 
         if (!node->removed && !roster_same_key(&node->key, &self) &&
