@@ -153,8 +153,10 @@ class Events(BranchOfficeTest):
 
     def load_dialplan(self, include=BASE_INCLUDE, default_timeout=LONG):
         """The default timeout is a bound on latency, which only long runs enforce."""
-        self.pbx.use(self.local, CALLER_CONTEXT + "".join(map(context_of, CALLERS)), [include],
-                     TALLY_TIMEOUT="" if default_timeout else seconds(30))
+        contexts = CALLER_CONTEXT + "".join(map(context_of, CALLERS))
+        if include != BASE_INCLUDE:  # Released files, and their manuals, have no TALLY_PHONE_KEY.
+            contexts = contexts.replace("TALLY_PHONE_KEY", "TALLY_PHONE")
+        self.pbx.use(self.local, contexts, [include], TALLY_TIMEOUT="" if default_timeout else seconds(30))
 
     def place(self, name, stays=False):
         caller = CALLERS[name]
