@@ -31,7 +31,7 @@ struct backfill_files {
     /* Deletes a file, after copying it to the archive if `archive` is set. */
     enum err (*remove)(void *arg, const char *name, bool archive);
     uint64_t (*free_space)(void *arg);
-    /* Fills an empty list with the node's gaps from restores, joins and removals. */
+    /* Turns a list of the fetched gaps into all that the node passes on. */
     enum err (*read_gaps)(void *arg, struct gap_list *gaps);
     /* Like free_space(), for the archive. Also reports whether that is on the directory's
      * file system. Only a node with an archive needs it. */
@@ -85,5 +85,7 @@ struct backfill_status backfill_status(const struct backfill *b);
 void backfill_status_set_checking(struct backfill_status *status,
                                   const struct backfill_view *view);
 struct history_offer backfill_offer(const struct backfill *b);
+/* Adds the gaps that came with the fetched files. Errors: ERR_MEMORY */
+enum err backfill_fetched_gaps(const struct backfill *b, struct gap_list *gaps);
 
 #endif

@@ -57,9 +57,9 @@ enum { LONG_BASE = 256 };
 /* Abbreviations that a release accepted, and that newer options would make ambiguous. */
 static const struct {
     const char *word, *option;
-} abbreviations[] = {{"ex", "expiry-column"}, {"h", "help"},       {"la", "late"},
-                     {"pr", "prefixes"},      {"pre", "prefixes"}, {"ve", "version"},
-                     {"ver", "version"}};
+} abbreviations[] = {{"di", "dir"},     {"ex", "expiry-column"}, {"h", "help"},
+                     {"la", "late"},    {"pr", "prefixes"},      {"pre", "prefixes"},
+                     {"ve", "version"}, {"ver", "version"}};
 enum { ABBREVIATIONS = sizeof abbreviations / sizeof abbreviations[0] };
 enum { LONGS_SIZE = CTL_OPTIONS_MAX + ABBREVIATIONS + 1 }; /* with the terminator */
 

@@ -86,6 +86,7 @@ struct ctl_option_row {
     X(MERGE, "merge", 0, NULL, NULL)                            \
     X(PREFIX, "prefix", 0, "PREFIX", NULL)                      \
     X(DROP, "drop", 0, NULL, NULL)                              \
+    X(DISMISS, "dismiss", 0, "ID", NULL)                        \
     X(FORCE, "force", 0, NULL, NULL)                            \
     X(NO_INSTALL, "no-install", 0, NULL, NULL)                  \
     X(LOCKED, "locked", 0, NULL, NULL)                          \
