@@ -196,16 +196,23 @@ static enum err add_blocks(struct backfill *b, struct backfill_query *query,
 
 /* ---- the chunk ---- */
 
+enum err backfill_fetched_gaps(const struct backfill *b, struct gap_list *gaps)
+{
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < b->skips.count && err == ERR_OK; i++)
+        err = gap_list_add_fetched(gaps, &b->skips.skip[i]);
+    return err;
+}
+
 /* Those that came with this node's own fetched history are passed on. */
 static enum err collect_gaps(const struct backfill *b, struct writer *text)
 {
     struct gap_list gaps = {0};
-    enum err err = MUTANT(fetch_drop_gaps)
-                       ? ERR_OK
-                       : b->host.files.read_gaps(b->host.files.arg, &gaps);
+    enum err err = backfill_fetched_gaps(b, &gaps);
 
-    for (size_t i = 0; i < b->skips.count && err == ERR_OK; i++)
-        err = gap_list_add_fetched(&gaps, &b->skips.skip[i]);
+    if (err == ERR_OK && !MUTANT(fetch_drop_gaps))
+        err = b->host.files.read_gaps(b->host.files.arg, &gaps);
     gap_list_format(&gaps, text);
     gap_list_clear(&gaps);
     return text->full ? ERR_MEMORY : err;

@@ -212,6 +212,7 @@ struct control_ask {
 };
 
 struct cluster;
+struct gap_exchange;
 
 /* Reads the status of the etcd client. It is a callback because a direct call would link
  * that client, and with it libcurl, into tallyctl. */
@@ -235,6 +236,7 @@ struct control_about {
     struct control_etcd_source etcd;        /* read NULL: none */
     struct cluster *cluster;                /* NULL: none */
     const struct backfill_status *backfill; /* NULL: none */
+    struct gap_exchange *gaps;              /* NULL: none */
     const char *peer_listen;                /* "": none */
     bool programs_failed;              /* the socket of [programs] could not be opened */
     const char *lost_zone;             /* TZ, if it names no time zone; or NULL */

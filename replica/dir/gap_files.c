@@ -41,6 +41,80 @@ enum err gap_file_save(int dir, const char *name, const struct gap_list *list,
     return err;
 }
 
+enum err gap_file_put(const char *path, const struct gap_list *list)
+{
+    struct writer w = writer_growing();
+    enum err err;
+
+    gap_list_format(list, &w);
+    err = w.full ? ERR_MEMORY
+                 : state_dir_put(path, w.len > 0 ? (char *)w.start : "", w.len);
+    free(w.start);
+    return err;
+}
+
+/* A restore's gap stays dismissed when it becomes final. */
+static struct gap as_dismissed(struct gap gap)
+{
+    if (gap.cause == GAP_RESTORING)
+        gap.cause = GAP_RESTORE;
+    return gap;
+}
+
+enum err gap_files_dismiss(const struct gap_list *gaps)
+{
+    struct gap_list dismissed = {0};
+    enum err err = gap_file_load(GAPS_DISMISSED_FILE, &dismissed);
+
+    if (err == ERR_MALFORMED)
+        err = ERR_OK;
+    for (size_t i = 0; i < gaps->count && err == ERR_OK; i++) {
+        const struct gap gap = as_dismissed(gaps->gap[i]);
+
+        if (dismissed.count == GAP_LIST_MAX)
+            gap_list_remove(&dismissed, 0);
+        err = gap_list_add(&dismissed, &gap);
+    }
+    if (err == ERR_OK)
+        err = gap_file_put(GAPS_DISMISSED_FILE, &dismissed);
+    gap_list_clear(&dismissed);
+    return err;
+}
+
+void gap_files_remove_dismissed(struct gap_list *list)
+{
+    struct gap_list dismissed = {0};
+
+    if (list->count == 0)
+        return;
+    (void)gap_file_load(access(GAPS_DISMISSED_FILE_IN_BACKUP, F_OK) == 0
+                            ? GAPS_DISMISSED_FILE_IN_BACKUP
+                            : GAPS_DISMISSED_FILE,
+                        &dismissed);
+    for (size_t i = list->count; i-- > 0;) {
+        const struct gap gap = as_dismissed(list->gap[i]);
+
+        if (gap_list_has(&dismissed, &gap))
+            gap_list_remove(list, i);
+    }
+    gap_list_clear(&dismissed);
+}
+
+enum err gap_files_add_shared(struct gap_list *list)
+{
+    struct gap_list own = {0};
+    enum err err = gap_file_load(GAPS_FILE, &own);
+
+    for (size_t i = 0; i < own.count && err == ERR_OK; i++)
+        if (gap_is_shared(&own.gap[i]))
+            err = gap_list_add(list, &own.gap[i]);
+    gap_list_clear(&own);
+    if (err == ERR_OK)
+        err = gap_file_load(GAPS_LEARNED_FILE, list);
+    gap_files_remove_dismissed(list);
+    return err;
+}
+
 uint64_t gap_stamp_read(const char *path)
 {
     struct stat st;

@@ -8,11 +8,16 @@
 #include "common/ipc/ipc.h"
 #include "replica/dir/gap_rules.h"
 
-#define GAPS_FILE            "gaps"
+#define GAPS_FILE                     "gaps"
 /* Older releases can delete a backup only if its unknown files are in log/. */
-#define GAPS_FILE_IN_BACKUP  "log/" GAPS_FILE
+#define GAPS_FILE_IN_BACKUP           "log/" GAPS_FILE
+/* The gaps that peers have passed on. They describe the log, and move with it. */
+#define GAPS_LEARNED_FILE             "log/gaps-learned"
+/* The lines, of any source, that the operator has dismissed. */
+#define GAPS_DISMISSED_FILE           "gaps-dismissed"
+#define GAPS_DISMISSED_FILE_IN_BACKUP "log/" GAPS_DISMISSED_FILE
 /* Marks a directory that a join has set aside, once its usage is in GAPS_FILE. */
-#define GAPS_RECORDED_MARKER "gaps-recorded"
+#define GAPS_RECORDED_MARKER          "gaps-recorded"
 
 /* Adds the gaps in the file at `path`. A missing file has none. Logs nothing.
  * Errors: ERR_MALFORMED, ERR_MEMORY  as for gap_list_parse()
@@ -22,16 +27,28 @@ enum err gap_file_load(const char *path, struct gap_list *list);
  * and ERR_MEMORY. */
 enum err gap_file_save(int dir, const char *name, const struct gap_list *list,
                        uid_t owner, gid_t group);
+/* Replaces the file atomically and durably. Errors: as state_dir_put(), and ERR_MEMORY */
+enum err gap_file_put(const char *path, const struct gap_list *list);
+
+/* Adds to GAPS_DISMISSED_FILE, which forgets its oldest lines when full. Errors: as above */
+enum err gap_files_dismiss(const struct gap_list *gaps);
+/* A dismissal that cannot be read has no effect. */
+void gap_files_remove_dismissed(struct gap_list *list);
+/* Turns a list of the fetched gaps into all that the node passes on to others.
+ * Errors: as gap_file_load() */
+enum err gap_files_add_shared(struct gap_list *list);
 
 /* Empty files whose modification time is their value. They are not synced, so a power
  * failure may set them back by some seconds. */
-#define GAP_STAMP_ALIVE   IPC_FOLDER "/alive" /* when the node was last running */
+#define GAP_STAMP_ALIVE    IPC_FOLDER "/alive" /* when the node was last running */
 /* When the node was last able to count. It is 0 while the node can count. */
-#define GAP_STAMP_ABLE    IPC_FOLDER "/able"
+#define GAP_STAMP_ABLE     IPC_FOLDER "/able"
 /* The time up to which the node has the counts of all its peers, if it has peers. */
-#define GAP_STAMP_SYNCED  IPC_FOLDER "/synced"
+#define GAP_STAMP_SYNCED   IPC_FOLDER "/synced"
 /* When GAP_STAMP_ABLE and the stamps of single peers were last updated. */
-#define GAP_STAMP_UPDATED IPC_FOLDER "/updated"
+#define GAP_STAMP_UPDATED  IPC_FOLDER "/updated"
+/* Exists while a running node waits for the gaps of a peer. */
+#define GAP_STAMP_ARRIVING IPC_FOLDER "/gaps-arriving"
 
 /* Returns a Unix time in milliseconds, or 0 if the file is missing. */
 uint64_t gap_stamp_read(const char *path);

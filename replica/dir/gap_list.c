@@ -90,6 +90,25 @@ enum err gap_list_add(struct gap_list *list, const struct gap *gap)
     return ERR_OK;
 }
 
+enum err gap_list_add_all(struct gap_list *list, const struct gap_list *more)
+{
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < more->count && err == ERR_OK; i++)
+        err = gap_list_add(list, &more->gap[i]);
+    return err;
+}
+
+size_t gap_list_remove_all(struct gap_list *list, const struct gap_list *others)
+{
+    const size_t count = list->count;
+
+    for (size_t i = count; i-- > 0;)
+        if (gap_list_has(others, &list->gap[i]))
+            gap_list_remove(list, i);
+    return count - list->count;
+}
+
 static struct gap *find_name(const struct gap_list *list, const struct gap *like)
 {
     for (size_t i = 0; i < list->count; i++)

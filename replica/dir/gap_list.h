@@ -62,6 +62,10 @@ enum err gap_list_add(struct gap_list *list, const struct gap *gap);
  * names, those of one kind share a gap.
  * Errors: ERR_MEMORY */
 enum err gap_list_extend(struct gap_list *list, struct gap gap);
+/* Errors: ERR_MEMORY */
+enum err gap_list_add_all(struct gap_list *list, const struct gap_list *more);
+/* Removes the gaps that `others` has, and returns their number. */
+size_t gap_list_remove_all(struct gap_list *list, const struct gap_list *others);
 bool gap_list_has(const struct gap_list *list, const struct gap *gap);
 void gap_list_remove(struct gap_list *list, size_t index);
 /* Returns the index of the first gap with this cause, or list->count if there is none. */

@@ -25,6 +25,11 @@ enum outage_reason outage_reason_of(const struct gap *gap)
     return OUTAGE_STOPPED;
 }
 
+bool gap_is_shared(const struct gap *gap)
+{
+    return gap->cause != GAP_DOWN || outage_reason_of(gap) == OUTAGE_PEER_REMOVED;
+}
+
 static struct gap gap_if_longer(enum outage_reason reason, uint64_t since_ms,
                                 uint64_t until_ms, uint64_t min_ms)
 {

@@ -25,6 +25,8 @@ enum outage_reason {
 };
 const char *outage_reason_name(enum outage_reason reason);
 enum outage_reason outage_reason_of(const struct gap *gap);
+/* Returns true if other nodes lack the same usage. Of the outages, that holds only for a removed peer. */
+bool gap_is_shared(const struct gap *gap);
 
 /* Returns the gap that an outage leaves. It is empty if the outage was too short. */
 struct gap outage_gap(enum outage_reason reason, uint64_t since_ms, uint64_t until_ms);

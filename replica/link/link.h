@@ -56,6 +56,7 @@ enum link_type {
     LINK_RELEASED = 13,   /* peers/peers.h */
     LINK_HISTORY = 14,    /* backfill/message.h */
     LINK_INVENTORY = 15,  /* membership/join_msg.h */
+    LINK_GAPS = 16,       /* cluster/gap_exchange.h */
 };
 
 enum link_verdict {

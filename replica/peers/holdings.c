@@ -154,6 +154,7 @@ static const char backlog_prefix[PREFIX_LEN + 1] = "tally bl";
 /* The number is that of peers_set_restored(). */
 static const char restored_prefix[PREFIX_LEN + 1] = "tally rs";
 static const char history_prefix[PREFIX_LEN + 1] = "tally hi";
+static const char gaps_prefix[PREFIX_LEN + 1] = "tally gp";
 
 static struct id number_id(const char *prefix, uint64_t number)
 {
@@ -316,6 +317,7 @@ static enum err record_frozen(struct peers *p, struct peer *peer, struct reader 
             parse_number_id(&stream, backlog_prefix, &peer->etcd_backlog) ||
             parse_number_id(&stream, restored_prefix, &peer->figures.restored_ms) ||
             parse_number_id(&stream, history_prefix, &peer->history_offer) ||
+            parse_number_id(&stream, gaps_prefix, &peer->gap_digest) ||
             parse_epoch_id(node_core(p->config.node), peer, &stream))
             continue;
         progress = peer_progress(peer, &stream);
@@ -578,7 +580,7 @@ static void put_items(const struct peers *p, struct peer *peer, struct writer *w
     }
 }
 
-enum { PSEUDO_IDS_MAX = 7 };
+enum { PSEUDO_IDS_MAX = 8 };
 
 /* Returns the number of pseudo-ids for the next HAVE to the peer. */
 static size_t make_pseudo_ids(const struct peers *p, struct peer *peer,
@@ -599,6 +601,8 @@ static size_t make_pseudo_ids(const struct peers *p, struct peer *peer,
         ids[count++] = number_id(restored_prefix, p->restored_ms);
     if (p->history_offer != 0)
         ids[count++] = number_id(history_prefix, p->history_offer);
+    if (p->gap_digest != 0)
+        ids[count++] = number_id(gaps_prefix, p->gap_digest);
     return count;
 }
 

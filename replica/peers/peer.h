@@ -71,6 +71,7 @@ struct peer {
     struct sending sending;
     struct refused refused;
     uint64_t history_offer; /* in its last HAVE of this session, or 0 (history_link.h) */
+    uint64_t gap_digest;    /* likewise (gap_link.h) */
     /* What it held and we lacked when it offered a checkpoint: the least so far, and since when. */
     uint64_t lacked, lacked_ms;
     uint64_t told_ms; /* when it was last told that it has a rival */
@@ -137,7 +138,8 @@ struct peers {
     bool behind;            /* a backlog is overdue (resync.h) */
     bool copies_lack;       /* that was logged */
     uint64_t history_offer; /* this node's, or 0 */
-    struct history_handler history_handler;
+    uint64_t gap_digest;    /* likewise */
+    struct history_handler history_handler, gap_handler;
     uint8_t payload[LINK_PAYLOAD_MAX], sealed[LINK_MESSAGE_MAX];
 };
 

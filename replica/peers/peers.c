@@ -248,6 +248,10 @@ static enum err act(struct peers *p, struct peer *peer,
             p->history_handler.receive(p->history_handler.arg, &peer->config.key,
                                        message);
         return ERR_OK;
+    case LINK_GAPS:
+        if (p->gap_handler.receive != NULL)
+            p->gap_handler.receive(p->gap_handler.arg, &peer->config.key, message);
+        return ERR_OK;
     case LINK_RIVALS:
         p->copied_ms = now_ms;
         return ERR_OK;
@@ -295,7 +299,7 @@ static void connected(struct peers *p, struct peer *peer, bool was_up, uint64_t 
     peer->without = false;
     peer->skew = (struct clock_skew){0};
     peer->heard_have = false;
-    peer->history_offer = 0;
+    peer->history_offer = peer->gap_digest = 0;
     peer->roster_sent = peer->roster_received = peer->roster_applied = false;
     peer->wants_have_now = true;
     copies_update(p);

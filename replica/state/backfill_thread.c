@@ -41,6 +41,8 @@ struct backfill_thread {
     struct backfill_status status;
     uint64_t status_adoptions; /* of the view from which the status follows */
     struct history_offer offer;
+    struct gap_list gaps; /* those of the fetched files */
+    bool has_new_gaps;
 };
 
 static void enqueue(struct backfill_thread *t, struct queue *queue,
@@ -131,6 +133,32 @@ static bool await_work(struct backfill_thread *t, uint64_t due_ms,
     return continues;
 }
 
+static bool has_same_gaps(const struct gap_list *a, const struct gap_list *b)
+{
+    for (size_t i = 0; i < a->count; i++)
+        if (!gap_list_has(b, &a->gap[i]))
+            return false;
+    return a->count == b->count;
+}
+
+/* Only the thread changes t->gaps, so it reads them without the mutex. */
+static void publish_gaps(struct backfill_thread *t)
+{
+    struct gap_list gaps = {0};
+
+    if (backfill_fetched_gaps(t->backfill, &gaps) != ERR_OK ||
+        has_same_gaps(&gaps, &t->gaps)) {
+        gap_list_clear(&gaps);
+        return;
+    }
+    pthread_mutex_lock(&t->mutex);
+    gap_list_clear(&t->gaps);
+    t->gaps = gaps;
+    t->has_new_gaps = true;
+    uv_async_send(t->wake);
+    pthread_mutex_unlock(&t->mutex);
+}
+
 static void publish(struct backfill_thread *t, uint64_t adoptions)
 {
     const struct backfill_status status = backfill_status(t->backfill);
@@ -163,6 +191,7 @@ static void *run(void *arg)
         }
         queue_clear(&inbox);
         due_ms = backfill_turn(t->backfill, node_time_now());
+        publish_gaps(t);
         publish(t, view.adoptions);
     }
     return NULL;
@@ -228,6 +257,20 @@ void backfill_thread_exchange(struct backfill_thread *t, const struct backfill_v
     queue_clear(&outbox);
 }
 
+bool backfill_thread_new_gaps(struct backfill_thread *t, struct gap_list *gaps)
+{
+    bool is_new;
+
+    pthread_mutex_lock(&t->mutex);
+    is_new = t->has_new_gaps && gap_list_add_all(gaps, &t->gaps) == ERR_OK;
+    if (is_new)
+        t->has_new_gaps = false;
+    else
+        gap_list_clear(gaps);
+    pthread_mutex_unlock(&t->mutex);
+    return is_new;
+}
+
 static void destroy(struct backfill_thread *t)
 {
     if (t->backfill != NULL)
@@ -235,6 +278,7 @@ static void destroy(struct backfill_thread *t)
     if (t->event >= 0)
         close(t->event);
     history_files_close(&t->files);
+    gap_list_clear(&t->gaps);
     queue_clear(&t->inbox);
     queue_clear(&t->outbox);
     free(t);

@@ -17,6 +17,8 @@ struct backfill_thread *backfill_thread_start(const struct public_key *key,
 void backfill_thread_exchange(struct backfill_thread *t, const struct backfill_view *view,
                               struct node *node, struct peers *peers,
                               struct backfill_status *status);
+/* If the gaps in the fetched files have changed, fills an empty list with them and returns true. */
+bool backfill_thread_new_gaps(struct backfill_thread *t, struct gap_list *gaps);
 /* Call it only when the process is about to exit. It abandons a thread that takes more than a second,
  * as on a hung archive. */
 void backfill_thread_stop(struct backfill_thread *t);

@@ -1,6 +1,5 @@
 #include "replica/state/gap_recorder.h"
 
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -31,11 +30,8 @@ static enum err load(struct gap_list *gaps)
 /* Saves the list if `err` is ERR_OK, and frees it in any case. */
 static enum err finish(struct gap_list *gaps, enum err err)
 {
-    if (err == ERR_OK && (gaps->count > 0 || access(GAPS_FILE, F_OK) == 0)) {
-        err = gap_file_save(AT_FDCWD, GAPS_FILE, gaps, (uid_t)-1, (gid_t)-1);
-        if (err == ERR_OK)
-            err = state_dir_sync(".", "the state directory");
-    }
+    if (err == ERR_OK && (gaps->count > 0 || access(GAPS_FILE, F_OK) == 0))
+        err = gap_file_put(GAPS_FILE, gaps);
     gap_list_clear(gaps);
     return err;
 }
@@ -254,8 +250,9 @@ static bool is_due(uint64_t last_ms, uint64_t interval_ms, uint64_t wall_ms)
 void gap_recorder_start(struct gap_recorder *r)
 {
     struct gap_list gaps = {0};
+    char dir[PATH_MAX];
 
-    r->join_unchecked = true;
+    r->join_unchecked = gap_next_old_dir(".", false, &(unsigned){0}, dir);
     (void)load(&gaps);
     note_restores(r, &gaps);
     /* A restored node has been down at least since the restore. */
@@ -267,17 +264,19 @@ void gap_recorder_start(struct gap_recorder *r)
     gap_list_clear(&gaps);
 }
 
-void gap_recorder_turn(struct gap_recorder *r, struct node *node,
+bool gap_recorder_turn(struct gap_recorder *r, struct node *node,
                        const struct cluster *cluster, struct node_time now)
 {
     const struct core *core = node_core(node);
     const struct network *network = cluster->network;
     enum restore_outcome outcome;
+    bool beats;
 
     if (is_due(r->checked.wall_ms, FREEZE_CHECK_MS, now.wall_ms))
         check_clock(r, now);
     enter(r, present_outage(node), now.wall_ms);
-    if (is_due(r->beat_ms, HEARTBEAT_MS, now.wall_ms))
+    beats = is_due(r->beat_ms, HEARTBEAT_MS, now.wall_ms);
+    if (beats)
         beat(r, cluster, now);
     if (!r->failed && core_is_open(core)) {
         if (r->join_unchecked)
@@ -289,6 +288,12 @@ void gap_recorder_turn(struct gap_recorder *r, struct node *node,
     }
     if (network != NULL)
         peers_set_restored(network_peers(network), r->restored_ms);
+    return beats;
+}
+
+bool gap_recorder_is_settled(const struct gap_recorder *r)
+{
+    return !r->join_unchecked && r->backup_ms == UINT64_MAX;
 }
 
 void gap_recorder_peers_change(struct gap_recorder *r, const struct cluster *cluster,

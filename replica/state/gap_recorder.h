@@ -27,9 +27,12 @@ struct gap_recorder {
 
 /* Call it before the run writes the clock file. */
 void gap_recorder_start(struct gap_recorder *r);
-/* Call it in each turn of the event loop, after the network's. */
-void gap_recorder_turn(struct gap_recorder *r, struct node *node,
+/* Call it in each turn of the event loop, after the network's. Returns true at each heartbeat, which
+ * follows any change of the peers. */
+bool gap_recorder_turn(struct gap_recorder *r, struct node *node,
                        const struct cluster *cluster, struct node_time now);
+/* Returns true once the gaps of the last join and restore are recorded and final. */
+bool gap_recorder_is_settled(const struct gap_recorder *r);
 /* Call it before the network gets a new list of peers. */
 void gap_recorder_peers_change(struct gap_recorder *r, const struct cluster *cluster,
                                struct node_time now);

@@ -1,8 +1,9 @@
-/* replica/state/history.c: Connects the node to what maintains its history: the stored start, and the
- * thread that fetches what the node has skipped. */
+/* replica/state/history.c: Connects the node to what maintains its history: the stored start, the
+ * thread that fetches what the node has skipped, and the exchange of gaps. */
 #include "replica/state/internal.h"
 
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/state/history_files.h"
 
 enum { THREAD_RETRY_MS = 60 * 1000 };
@@ -59,7 +60,7 @@ static void make_view(const struct state *s, struct backfill_view *view)
         .adoptions = history.adoptions,
         .is_settled = core_is_open(node_core(s->node)) && !history.is_adopting,
         .has_restore_gap = s->gaps.restored_ms != 0,
-        .has_recorded_gaps = !s->gaps.join_unchecked && s->gaps.backup_ms == UINT64_MAX};
+        .has_recorded_gaps = gap_recorder_is_settled(&s->gaps)};
     list_members(s, view);
 }
 
@@ -89,4 +90,31 @@ void state_run_backfill(struct state *s, uint64_t now_ms)
     backfill_thread_exchange(s->backfill, &view, s->node,
                              s->network != NULL ? network_peers(s->network) : NULL,
                              &s->backfill_status);
+}
+
+/* ---- the gaps of peers ---- */
+
+/* A node gets history from its peers if it begins with an empty log, or with a backup. */
+void state_start_gap_exchange(struct state *s)
+{
+    uint64_t since_ms = 0;
+
+    if (core_streams(node_core(s->node))->table == NULL)
+        since_ms = GAP_EXCHANGE_ALL_MS;
+    else if (s->gaps.backup_ms != UINT64_MAX)
+        since_ms = max_u64(s->gaps.backup_ms, GAP_EXCHANGE_ALL_MS);
+    gap_exchange_start(&s->gap_exchange, since_ms);
+}
+
+void state_exchange_gaps(struct state *s, uint64_t now_ms)
+{
+    const struct gap_exchange_view view = {
+        .peers = s->network != NULL ? network_peers(s->network) : NULL,
+        .is_settled = gap_recorder_is_settled(&s->gaps),
+        .mono_ms = now_ms};
+    struct gap_list fetched = {0};
+
+    if (s->backfill != NULL && backfill_thread_new_gaps(s->backfill, &fetched))
+        gap_exchange_set_fetched(&s->gap_exchange, fetched);
+    gap_exchange_turn(&s->gap_exchange, &view);
 }

@@ -9,6 +9,7 @@
 
 #include "replica/cluster/cluster.h"
 #include "replica/cluster/final_numbers_etcd_io.h"
+#include "replica/cluster/gap_exchange.h"
 #include "replica/control/control.h"
 #include "replica/dir/clock_file.h"
 #include "replica/dir/member_levels_file.h"
@@ -82,6 +83,7 @@ struct state {
     struct member_levels_file member_levels; /* as last saved */
     uint64_t clock_save_ms;                  /* when the clock file is written next */
     struct gap_recorder gaps;
+    struct gap_exchange gap_exchange;
     struct history_warning history_warning;
     struct backfill_thread *backfill; /* NULL until the node needs it */
     struct backfill_status backfill_status;
@@ -144,6 +146,9 @@ bool state_awaits_old_workers(const struct state *s);
 struct retention_hooks state_retention_hooks(struct state *s);
 /* Exchanges news with the backfill's thread. Call it after node_maintain(). */
 void state_run_backfill(struct state *s, uint64_t now_ms);
+/* Call it after gap_recorder_start(). */
+void state_start_gap_exchange(struct state *s);
+void state_exchange_gaps(struct state *s, uint64_t now_ms);
 
 /* ---- history_warning.c ---- */
 

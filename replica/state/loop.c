@@ -179,7 +179,8 @@ void state_settle(struct state *s)
     if (s->cluster.membership.own_etcd_checked)
         verified_log_end_record(s->node);
     forget_restore(s);
-    gap_recorder_turn(&s->gaps, s->node, &s->cluster, now);
+    if (gap_recorder_turn(&s->gaps, s->node, &s->cluster, now))
+        gap_exchange_reload(&s->gap_exchange);
     state_save_slots(s, now.mono_ms);
     member_levels_save(node_core(s->node), &s->member_levels);
     err = node_maintain(s->node, now, &next_ms);
@@ -188,6 +189,7 @@ void state_settle(struct state *s)
         state_fail(err);
     state_report_history_cut(s, now.mono_ms);
     state_run_backfill(s, now.mono_ms);
+    state_exchange_gaps(s, now.mono_ms);
     if (now.mono_ms >= s->clock_save_ms) {
         clock_file_save(s->node);
         s->clock_save_ms = now.mono_ms + CLOCK_FILE_INTERVAL_MS;

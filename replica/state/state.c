@@ -215,6 +215,7 @@ static enum err open_node(struct state *s)
                                       .network = s->network,
                                       .cluster = &s->cluster,
                                       .backfill = &s->backfill_status,
+                                      .gaps = &s->gap_exchange,
                                       .peer_listen = s->in_force.listen,
                                       .lost_zone = tz_name_is_valid(tz) ? NULL : tz,
                                       .close = {close_vote, s},
@@ -328,6 +329,7 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     if (err != ERR_OK)
         return exit_code(err);
     gap_recorder_start(&s->gaps);
+    state_start_gap_exchange(s);
     state_load_slots(s);
     state_tell_alive(s);
     state_settle(s);
@@ -337,6 +339,7 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     while (node_busy(s->node));
     gap_recorder_stop(&s->gaps, &s->cluster, node_time_now());
     close_node(s);
+    gap_exchange_clear(&s->gap_exchange);
     log_info("stopped, with all data on disk");
     return s->cluster.join_staged ? STATE_EXIT_AGAIN : STATE_EXIT_OK;
 }

@@ -22,7 +22,7 @@ struct helper {
     unsigned seconds;    /* wall-clock time for one job */
     size_t memory_bytes; /* what one job may allocate */
     /* The paths that a job may read, up to a NULL. See sandbox_enter_reader(). */
-    const char *readable[4];
+    const char *readable[5];
 
     pid_t launcher;
     int fd;

@@ -7,17 +7,16 @@
  *       "proven": a new node can store merged totals without having reached every member.
  *   {"do": "add-gaps", "gaps": TEXT}
  *       Adds lines to the file `gaps`, which only the state process may write. */
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/rules/phone_terms.h"
+#include "replica/cluster/gap_exchange.h"
 #include "replica/control/phone_request.h"
 #include "replica/control/request_handler.h"
 #include "replica/core/entry_authors.h"
 #include "replica/core/quota_corrections.h"
 #include "replica/dir/gap_files.h"
-#include "replica/dir/state_dir.h"
 #include "replica/output/json_get.h"
 #include "replica/phones/phone_directory.h"
 #include "replica/phones/phone_store.h"
@@ -85,15 +84,14 @@ static json_t *do_add_gaps(const struct control_view *view, const json_t *json)
     struct gap_list gaps = {0};
     enum err err;
 
-    if (view->about.cluster == NULL || text == NULL)
+    if (view->about.gaps == NULL || text == NULL)
         return control_error("expected a running node, and a string as \"gaps\"");
     err = gap_file_load(GAPS_FILE, &gaps);
     if (err == ERR_OK || err == ERR_MALFORMED)
         err = gap_list_parse(&gaps, text, strlen(text));
     if (err == ERR_OK)
-        err = gap_file_save(AT_FDCWD, GAPS_FILE, &gaps, (uid_t)-1, (gid_t)-1);
-    if (err == ERR_OK)
-        err = state_dir_sync(".", "the state directory");
+        err = gap_file_put(GAPS_FILE, &gaps);
+    gap_exchange_reload(view->about.gaps);
     gap_list_clear(&gaps);
     if (err == ERR_OK)
         return json_object();

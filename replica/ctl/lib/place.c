@@ -107,6 +107,8 @@ static void clear(struct place *p)
     unlinkat(p->folder, PROOFS_FILE ".new", 0);
     unlinkat(p->folder, GAPS_FILE, 0);
     unlinkat(p->folder, GAPS_FILE ".new", 0);
+    unlinkat(p->folder, GAPS_DISMISSED_FILE, 0);
+    unlinkat(p->folder, GAPS_DISMISSED_FILE ".new", 0);
     unlinkat(p->folder, STATE_RESTORED, 0);
     unlinkat(p->folder, STATE_RESTORED ".new", 0);
     unlinkat(p->folder, "FORMAT.new", 0);

@@ -4,13 +4,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "common/base/array.h"
 #include "common/base/minmax.h"
 #include "replica/cluster/join.h"
 #include "replica/dir/gap_files.h"
 #include "replica/history/event.h"
+#include "replica/history/reader/recorded_gaps.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"
 
@@ -58,15 +58,25 @@ static bool is_selected(const struct completeness_query *query, const struct gap
             note_filter_matches_name(&query->names, name));
 }
 
-static void add_gap(struct check *c, const struct gap *gap)
+struct shortfall shortfall_of_gap(const struct gap *gap, bool is_inherited)
 {
     static const enum shortfall_cause causes[GAP_CAUSES] = {
         [GAP_DOWN] = SHORTFALL_DOWN,
         [GAP_JOIN] = SHORTFALL_JOIN,
         [GAP_RESTORE] = SHORTFALL_RESTORE,
         [GAP_RESTORING] = SHORTFALL_RESTORE};
-    struct shortfall *added =
-        add(c, causes[gap->cause], gap->since_ms, gap->until_ms, "");
+
+    return (struct shortfall){.cause = causes[gap->cause],
+                              .since_ms = gap->since_ms,
+                              .until_ms = gap->until_ms,
+                              .is_recorded = true,
+                              .is_inherited = is_inherited,
+                              .reason = outage_reason_of(gap)};
+}
+
+static void add_outage(struct check *c, const struct gap *gap)
+{
+    struct shortfall *added = add(c, SHORTFALL_DOWN, gap->since_ms, gap->until_ms, "");
 
     if (added != NULL)
         added->reason = outage_reason_of(gap);
@@ -78,50 +88,40 @@ static void add_present_outage(struct check *c)
     struct outage outage;
     struct gap gap = gap_stamps_read_outage(node->peers != NULL, &outage);
 
-    add_gap(c, &gap);
+    add_outage(c, &gap);
     gap = outage_enter(&outage, OUTAGE_NONE, node->now_ms + 1);
     if (!gap_is_empty(&gap) && node->peers == NULL)
         gap.until_ms = UINT64_MAX;
-    add_gap(c, &gap);
+    add_outage(c, &gap);
 }
 
-/* Returns true if UNMERGED_NOTE declares this gap. The note then overrides a fetched copy of it. */
-static bool has_note(const struct check *c, const struct gap *gap)
+static void add_gaps(struct check *c, const struct gap_list *gaps, bool is_inherited)
 {
-    return gap->cause == GAP_JOIN && event_kind_bit(gap->kind) == 1U << EVENT_QUOTA &&
-           unmerged_has_declared(&c->query->log->unmerged, gap->name, gap->since_ms,
-                                 gap->until_ms);
-}
+    for (size_t i = 0; i < gaps->count; i++) {
+        const struct shortfall s = shortfall_of_gap(&gaps->gap[i], is_inherited);
+        struct shortfall *added = is_selected(c->query, &gaps->gap[i])
+                                      ? add(c, s.cause, s.since_ms, s.until_ms, "")
+                                      : NULL;
 
-/* The node's own gaps may have come back from a peer. */
-static void add_fetched(struct check *c, const struct gap_list *own)
-{
-    const struct gap_list *gaps = c->query->log->fetched_gaps;
-    const size_t first = c->result->count;
-
-    for (size_t i = 0; gaps != NULL && i < gaps->count; i++)
-        if (is_selected(c->query, &gaps->gap[i]) && !gap_list_has(own, &gaps->gap[i]) &&
-            !has_note(c, &gaps->gap[i]))
-            add_gap(c, &gaps->gap[i]);
-    for (size_t i = first; i < c->result->count; i++)
-        c->result->shortfall[i].is_fetched = true;
+        if (added != NULL)
+            *added = s;
+    }
 }
 
 static void add_recorded(struct check *c)
 {
-    struct gap_list gaps = {0};
-    const enum err err = gap_file_load(
-        access(GAPS_FILE_IN_BACKUP, F_OK) == 0 ? GAPS_FILE_IN_BACKUP : GAPS_FILE, &gaps);
+    struct recorded_gaps gaps;
+    struct shortfall *damage;
 
-    if (err == ERR_MEMORY)
-        c->err = err;
-    else if (err != ERR_OK)
-        add(c, SHORTFALL_UNREADABLE, 0, UINT64_MAX, "");
-    for (size_t i = 0; i < gaps.count; i++)
-        if (is_selected(c->query, &gaps.gap[i]))
-            add_gap(c, &gaps.gap[i]);
-    add_fetched(c, &gaps);
-    gap_list_clear(&gaps);
+    if (recorded_gaps_load(c->query->log, &gaps) != ERR_OK)
+        c->err = ERR_MEMORY;
+    damage = gaps.damaged_file != NULL ? add(c, SHORTFALL_UNREADABLE, 0, UINT64_MAX, "")
+                                       : NULL;
+    if (damage != NULL)
+        damage->file = gaps.damaged_file;
+    add_gaps(c, &gaps.own, false);
+    add_gaps(c, &gaps.inherited, true);
+    recorded_gaps_clear(&gaps);
 }
 
 /* ---- calls that a join has not brought ---- */
@@ -199,7 +199,7 @@ static void add_running(struct check *c)
     {
         add_peer(c, peer);
     }
-    if (c->query->node->catching_up)
+    if (c->query->node->catching_up || gap_stamp_read(GAP_STAMP_ARRIVING) != 0)
         add(c, SHORTFALL_CATCHING_UP, 0, UINT64_MAX, "");
     if (c->query->node->fetching && c->query->log->missing_until_ms != 0)
         add(c, SHORTFALL_FETCHING, 0, c->query->log->missing_until_ms + 1, "");
@@ -237,7 +237,7 @@ static void merge_joins(struct completeness *result)
         const struct shortfall next = result->shortfall[i];
 
         if (next.cause == SHORTFALL_JOIN && join != NULL &&
-            join->is_fetched == next.is_fetched) {
+            join->is_inherited == next.is_inherited) {
             join->until_ms = max_u64(join->until_ms, next.until_ms);
             continue;
         }
@@ -390,8 +390,8 @@ static void describe_unmerged(const struct unmerged_note *note, const char *peer
              peer, interval, why[note->gap.cause], note->key);
 }
 
-void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
-                        char message[SHORTFALL_MESSAGE_SIZE])
+static void describe_cause(const struct shortfall *shortfall, bool name_peer,
+                           char message[SHORTFALL_MESSAGE_SIZE])
 {
     const size_t size = SHORTFALL_MESSAGE_SIZE;
     const char *peer = name_peer ? shortfall->peer : "another node";
@@ -406,10 +406,10 @@ void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
         snprintf(interval, sizeof interval, "from %s to %s", since, until);
         snprintf(unsent, sizeof unsent, "took after %s", since);
     }
-    if (shortfall->is_fetched && shortfall->cause != SHORTFALL_DOWN) {
+    if (shortfall->is_inherited && shortfall->cause != SHORTFALL_DOWN) {
         snprintf(
             message, size,
-            "usage %s is missing from the history that this node has fetched: another node %s",
+            "usage %s is missing from the history that this node has received: another node %s",
             interval,
             shortfall->cause == SHORTFALL_JOIN
                 ? "set its log aside when it joined the cluster"
@@ -464,9 +464,21 @@ void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
     default:
         assert(shortfall->cause == SHORTFALL_UNREADABLE);
         snprintf(message, size,
-                 "the file " GAPS_FILE
-                 " in the state directory is damaged or unreadable, "
-                 "so missing usage may go unreported: correct or delete it");
+                 "the file %s in the state directory is damaged or unreadable, "
+                 "so missing usage may go unreported: correct or delete it",
+                 shortfall->file);
         break;
     }
+}
+
+void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
+                        char message[SHORTFALL_MESSAGE_SIZE])
+{
+    size_t len;
+
+    describe_cause(shortfall, name_peer, message);
+    len = strlen(message);
+    if (shortfall->is_recorded)
+        snprintf(message + len, SHORTFALL_MESSAGE_SIZE - len,
+                 ". To deal with it, run: tallyctl gaps");
 }

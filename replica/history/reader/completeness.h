@@ -46,7 +46,7 @@ enum shortfall_cause {
     SHORTFALL_CATCHING_UP,
     SHORTFALL_FETCHING,   /* explains a gap in the log */
     SHORTFALL_STOPPED,    /* the peers of a stopped node may have counted on */
-    SHORTFALL_UNREADABLE, /* the gaps file is damaged */
+    SHORTFALL_UNREADABLE, /* a list of gaps is damaged */
     SHORTFALL_CAUSES
 };
 
@@ -72,10 +72,14 @@ struct shortfall {
     enum shortfall_cause cause;
     uint64_t since_ms, until_ms; /* 0 and UINT64_MAX if it has no known start or end */
     char peer[NODE_NAME_MAX + 1];
-    bool is_fetched; /* the join or restore is that of a node whose history was fetched */
+    bool is_recorded;  /* tallyctl gaps lists it */
+    bool is_inherited; /* the join, restore or removal was recorded by another node */
+    const char *file;  /* of SHORTFALL_UNREADABLE */
     enum outage_reason reason; /* of SHORTFALL_DOWN */
     struct unmerged_note note; /* of SHORTFALL_UNMERGED */
 };
+
+struct shortfall shortfall_of_gap(const struct gap *gap, bool is_inherited);
 
 /* Zero-initialize it. */
 struct completeness {

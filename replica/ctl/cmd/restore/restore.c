@@ -545,11 +545,11 @@ static enum err fill(struct restore *r)
     if (err == ERR_OK)
         restore_history(r, path);
     if (err == ERR_OK)
+        err = backup_gaps_restore(r->backup, lost_since_ms(r), &r->place);
+    if (err == ERR_OK)
         err = place_settle(&r->place);
     if (err == ERR_OK && interrupt_seen())
         err = ERR_REFUSED;
-    if (err == ERR_OK)
-        err = backup_gaps_restore(r->backup, lost_since_ms(r), &r->place);
     if (err == ERR_OK)
         err = place_put(&r->place, STATE_RESTORED, "", 0);
     if (err == ERR_OK)

@@ -29,6 +29,16 @@ static enum err save(const struct place *place, const char *name, struct gap_lis
     return err;
 }
 
+static enum err copy(const char *dir, const char *from, const struct place *place,
+                     const char *to)
+{
+    char path[PATH_MAX + sizeof "/" GAPS_DISMISSED_FILE_IN_BACKUP];
+    struct gap_list gaps = {0};
+
+    snprintf(path, sizeof path, "%s/%s", dir, from);
+    return save(place, to, &gaps, load(path, &gaps));
+}
+
 uint64_t backup_gaps_synced_ms(struct ctl *ctl, uint64_t made_ms)
 {
     struct history_node node;
@@ -62,6 +72,10 @@ enum err backup_gaps_save(const struct place *backup, bool running, uint64_t mad
         err = gap_list_add(&gaps, &earlier);
     if (err == ERR_OK)
         err = gap_list_add(&gaps, &present);
+    if (err == ERR_OK)
+        err = copy(".", GAPS_LEARNED_FILE, backup, GAPS_LEARNED_FILE);
+    if (err == ERR_OK)
+        err = copy(".", GAPS_DISMISSED_FILE, backup, GAPS_DISMISSED_FILE_IN_BACKUP);
     return save(backup, GAPS_FILE_IN_BACKUP, &gaps, err);
 }
 
@@ -112,5 +126,9 @@ enum err backup_gaps_restore(const char *path, uint64_t lost_since_ms,
     err = load(file, &gaps);
     if (err == ERR_OK)
         err = gap_list_add(&gaps, &lost);
+    if (err == ERR_OK)
+        err = copy(path, GAPS_LEARNED_FILE, state_dir, GAPS_LEARNED_FILE);
+    if (err == ERR_OK)
+        err = copy(path, GAPS_DISMISSED_FILE_IN_BACKUP, state_dir, GAPS_DISMISSED_FILE);
     return save(state_dir, GAPS_FILE, &gaps, err);
 }

@@ -10,7 +10,7 @@
 
 /* Returns the time up to which a backup that is made at made_ms has the counts of all peers. */
 uint64_t backup_gaps_synced_ms(struct ctl *ctl, uint64_t made_ms);
-/* Copies the gaps of the state directory, which must be the working directory, and adds an outage
+/* Copies the gaps and dismissals of the state directory, which must be the working directory, and adds an outage
  * that lasts until made_ms. Call it before place_settle(). Errors: as gap_file_save() */
 enum err backup_gaps_save(const struct place *backup, bool running, uint64_t made_ms);
 /* Returns true if a restore to `state_dir` of a backup that ends at `end` provably loses
@@ -18,7 +18,7 @@ enum err backup_gaps_save(const struct place *backup, bool running, uint64_t mad
  * there too. */
 bool backup_gaps_loses_nothing(const char *state_dir, const struct wal_mark *end);
 /* Copies the gaps of the backup at `path`, and adds the time from lost_since_ms until now.
- * The caller syncs the directory. Errors: as gap_file_save() */
+ * Call it before place_settle(). Errors: as gap_file_save() */
 enum err backup_gaps_restore(const char *path, uint64_t lost_since_ms,
                              const struct place *state_dir);
 

@@ -61,6 +61,28 @@ struct history_options history_whole_log(struct ctl *ctl, unsigned muted)
         .subject = "counts"};
 }
 
+static bool skip_block(void *arg, const struct history_block *block)
+{
+    (void)arg, (void)block;
+    return true;
+}
+
+enum ctl_exit history_scan(struct ctl *ctl, size_t max_segments, struct history **history)
+{
+    struct history_options options = history_whole_log(ctl, HISTORY_PROBLEM_GAP);
+    struct history_range range;
+    const enum ctl_exit code = history_get_range(ctl, &range);
+
+    *history = NULL;
+    options.checks_whole_range = true;
+    if (code != CTL_OK || history_open(&options, history) != ERR_OK)
+        return code != CTL_OK ? code : CTL_FAILED;
+    history_rewind(*history, (struct history_span){.until_ms = UINT64_MAX,
+                                                   .max_segments = max_segments});
+    return history_read(*history, &range, skip_block, NULL) == ERR_OK ? CTL_OK
+                                                                      : CTL_FAILED;
+}
+
 enum ctl_exit history_get_range(struct ctl *ctl, struct history_range *range)
 {
     json_t *status;

@@ -8,6 +8,10 @@
 struct history_host history_host_of(struct ctl *ctl);
 /* Returns the options that read all history, and print no problem that is `muted`. */
 struct history_options history_whole_log(struct ctl *ctl, unsigned muted);
+/* Reads the log as a report does, for history_extent(). If max_segments is not 0, it reads only so many,
+ * and checks the start of the others. Call history_close() in any case. */
+enum ctl_exit history_scan(struct ctl *ctl, size_t max_segments,
+                           struct history **history);
 /* Gets the part of the log that is safe to read, which on a stopped node is all of it. */
 enum ctl_exit history_get_range(struct ctl *ctl, struct history_range *range);
 /* Gets the range and the state of the peers. The caller must json_decref() node->peers. */

@@ -1,0 +1,142 @@
+"""A node that gets its history from others also gets their gaps, whether it replays the log or fetches it."""
+
+from pathlib import Path
+
+import pytest
+
+from support.harness import eventually
+from support.recorded_gaps import GapsTest, dismiss, gaps
+from support.releases import WITH_MERGES, programs_of
+from support.shifted_clock import DAY, HOUR
+from support.timed_nodes import wait_in_sync
+
+pytestmark = pytest.mark.cluster
+
+
+class Replay(GapsTest):
+    def test_a_gap_outlives_the_node_that_recorded_it(self):
+        source = self.restored()
+        gap, = gaps(source)
+        for name in "second", "third":
+            new = self.machine(name).start()
+            output = self.join(new, source)
+            self.assertIn("history has gaps", output)
+            self.assertNotIn("from the beginning", output)
+            self.assert_gap(new)
+            new.ctl("cluster", "remove", source.name)
+            source = new
+        new.restart()
+        self.assertEqual((new.files(), gaps(new)), ([], [gap | {"inherited": True}]))
+        self.assert_gap(backup := new.back_up())
+        new.stop()
+        new.restore(backup)
+        self.assertIn(gap["id"], [each["id"] for each in gaps(new)])
+
+    def test_a_dismissal_names_the_nodes_that_need_it_and_is_not_passed_on(self):
+        source = self.restored()
+        second = self.newcomer(source, "second")
+        wait_in_sync(source, second)
+        self.assertIn("restored has this gap too", dismiss(second, "restore"))
+        self.assert_complete(second)
+        self.assert_gap(source)
+        second.restart()
+        wait_in_sync(source, second)
+        self.assertNotIn("second", dismiss(source, "restore"))
+        self.assertIn("from the beginning", self.join(third := self.machine("third").start(), second))
+        wait_in_sync(source, second, third)
+        self.assert_complete(third)
+
+    def test_a_gap_that_the_sender_may_still_close_is_not_stored(self):
+        source = self.restored()
+        path = Path(source.file("gaps"))
+        path.write_text(path.read_text(encoding="ascii").replace("restore ", "restoring "), encoding="ascii")
+        new = self.machine("new").start()
+        self.assertNotIn("from the beginning", self.join(new, source))
+        new.restart()
+        wait_in_sync(source, new)
+        self.assertIn("still catching up", self.bill(new).warnings)
+        source.stop()
+        path.unlink()
+        source.start()
+        self.wait_complete(new)
+        self.assertEqual(gaps(new), [])
+
+    def test_a_restored_node_learns_of_a_removal_since_its_backup(self):
+        first, second = self.pair()
+        lost = self.newcomer(first, "lost")
+        wait_in_sync(first, second, lost)
+        backup = second.back_up()
+        lost.kill()
+        second.kill()
+        self.clock.elapse(DAY)
+        first.ctl("cluster", "remove", "lost", "--force")
+        removal, = eventually(lambda: gaps(first, "peer_removed"), 30, "the removal is recorded")
+        second.restore(backup)
+        second.start()
+        eventually(lambda: removal | {"inherited": True} in gaps(second), 30, "the gap has arrived")
+
+
+class Fetch(GapsTest):
+    def test_a_dismissed_gap_does_not_return_with_a_fetch_and_is_not_sent(self):
+        source = self.restored()
+        self.age(source)
+        new = self.newcomer(source)
+        new.wait_fetch("complete")
+        self.assert_gap(new)
+        dismiss(new, "restore")
+        for path in new.files():
+            path.unlink()
+        new.restart()
+        self.wait_fetched(new)
+        new.ctl("cluster", "remove", source.name)
+        self.wait_fetched(self.newcomer(new, "third"))
+
+    def test_editing_the_sender_s_file_and_fetching_again_ends_a_gap(self):
+        source = self.restored()
+        self.age(source)
+        new = self.newcomer(source)
+        new.wait_fetch("complete")
+        self.assert_gap(new)
+        Path(source.file("gaps")).unlink()
+        new.stop()
+        for path in new.files():
+            path.unlink()
+        self.wait_fetched(new.start())
+
+
+class BesideRelease(GapsTest):
+    def test_the_release_sends_and_its_gaps_arrive_once_it_is_upgraded(self):
+        source = self.restored(programs=programs_of(WITH_MERGES))
+        new = self.newcomer(source)
+        self.talk(new)
+        self.end_period(source, new)
+        self.assert_complete(new)
+        self.assertNotRegex(source.log(), "malformed|unknown type")
+        source.restart()
+        eventually(lambda: gaps(new, "restore"), 30, "the gap has arrived")
+
+    def test_the_release_joins_and_opens_the_state_after_a_downgrade(self):
+        release, source = programs_of(WITH_MERGES), self.restored()
+        node = self.newcomer(source)
+        node.ctl("cluster", "remove", source.name)
+        self.age(node)
+        old = self.newcomer(node, "old", programs=release)
+        old.wait_fetch("complete")
+        self.assert_gap(old)
+        self.assertIn("old may have this gap too", dismiss(node, "restore"))
+        backup = node.back_up("--history", "yes")
+
+        node.restart(release)
+        self.talk(node)
+        self.elapse(HOUR, node, old)
+        self.end_period(node, old)
+        self.assert_complete(node)
+        for command in "checkpoint", "verify", "fsck":
+            node.ctl(command)
+        node.back_up("--history", "yes")
+        node.restart()
+        self.assertEqual(gaps(node), [])
+        node.stop()
+        node.programs = release
+        node.restore(backup)
+        self.wait_complete(node.start())
