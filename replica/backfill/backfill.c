@@ -134,8 +134,7 @@ struct history_offer backfill_offer(const struct backfill *b)
                                   .erases = b->view.keep.erase};
     struct gap_list gaps = {0};
 
-    for (size_t i = 0; i < b->skips.count; i++)
-        (void)gap_list_add_fetched(&gaps, &b->skips.skip[i]);
+    (void)backfill_fetched_gaps(b, &gaps);
     offer.knows_loss =
         b->view.has_restore_gap || gap_list_find(&gaps, GAP_RESTORE) < gaps.count;
     gap_list_clear(&gaps);

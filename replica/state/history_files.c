@@ -131,17 +131,10 @@ static uint64_t archive_space(void *arg, bool *is_shared)
     return statvfs(files->archive, &fs) == 0 ? available_bytes(&fs) : UINT64_MAX;
 }
 
-/* Of the outages, only that of a removed peer concerns the whole cluster. */
 static enum err read_gaps(void *arg, struct gap_list *gaps)
 {
-    const enum err err = gap_file_load(GAPS_FILE, gaps);
-
     (void)arg;
-    for (size_t i = gaps->count; i-- > 0;)
-        if (gaps->gap[i].cause == GAP_DOWN &&
-            outage_reason_of(&gaps->gap[i]) != OUTAGE_PEER_REMOVED)
-            gap_list_remove(gaps, i);
-    return err;
+    return gap_files_add_shared(gaps);
 }
 
 enum err history_files_open(struct history_files *files,

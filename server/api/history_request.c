@@ -27,7 +27,7 @@ enum err history_request_open_queue(struct job_queue *queue, const struct conf *
                    .arg = conf->archive_dir,
                    .seconds = JOB_SECONDS,
                    .memory_bytes = JOB_MEMORY_BYTES,
-                   .readable = {"log", GAPS_FILE,
+                   .readable = {"log", GAPS_FILE, GAPS_DISMISSED_FILE,
                                 conf->archive_dir[0] != '\0' ? conf->archive_dir : NULL}},
         .capacity = JOB_QUEUE_MAX,
         .bytes_max = RESPONSE_MAX,

@@ -172,7 +172,7 @@ static const struct {
 } groups[] = {
     {"Inspect",
      {"status", "top", "doctor", "get", "counters", "watch", "when", "log", "export",
-      "report", "statement", "config", "version", "help"}},
+      "report", "statement", "gaps", "config", "version", "help"}},
     {"Count and correct", {"count", "add", "set", "import", "retire", "close", "votes"}},
     {"Notes and limits", {"recall", "remember", "forget", "limits", "quotas", "notes"}},
     {"Phones",

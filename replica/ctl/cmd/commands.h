@@ -31,6 +31,7 @@
     X(report)                \
     X(statement)             \
     X(bill)                  \
+    X(gaps)                  \
     X(checkpoint)            \
     X(backup)                \
     X(restore)               \

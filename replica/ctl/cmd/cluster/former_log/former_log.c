@@ -13,6 +13,7 @@
 #include "common/base/small_file.h"
 #include "common/rules/phone_notes.h"
 #include "replica/ctl/lib/history/history.h"
+#include "replica/dir/gap_files.h"
 #include "replica/dir/state_dir.h"
 #include "replica/history/carried_event.h"
 #include "replica/history/reader/completeness.h"
@@ -177,6 +178,9 @@ static bool copy_extent(const struct history_extent *extent,
 
     if (since_ms != 0 || completeness_since_ms(extent, FOR_REPORT) == 0)
         history->missing_until_ms = since_ms;
+    if (gap_file_load(GAPS_LEARNED_FILE, &history->lost) != ERR_OK)
+        ctl_complain("warning: cannot read all of " GAPS_LEARNED_FILE
+                     " in the former log");
     for (size_t i = 0; gaps != NULL && i < gaps->count; i++)
         if (gap_list_add(&history->lost, &gaps->gap[i]) != ERR_OK) {
             ctl_complain("out of memory");

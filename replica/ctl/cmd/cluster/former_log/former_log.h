@@ -56,7 +56,7 @@ struct former_history {
     struct gap_list billed;     /* the events that a merge carries */
     struct gap_list billed_new; /* those of them that lie beyond the positions */
     struct gap_list other;
-    struct gap_list lost; /* the gaps that came with its fetched history */
+    struct gap_list lost; /* the gaps that it has learned or fetched */
     uint64_t billed_events;
     bool has_new_notes;        /* beyond the positions, and other than terms */
     uint64_t first_ms;         /* the date of the oldest block, or UINT64_MAX */

@@ -70,6 +70,7 @@ void merge_gaps_end(struct merge_writer *w, struct former_history *history)
     if (gap_file_load(GAPS_FILE, &history->lost) != ERR_OK)
         ctl_complain("warning: cannot read all of the file " GAPS_FILE
                      " in the state directory");
+    gap_files_remove_dismissed(&history->lost);
     declare_quotas(w, UNMERGED_LOST, &history->lost);
     declare(w, 0, UNMERGED_LOST, gap_of_all(GAP_JOIN, 0, history->missing_until_ms));
     ctl_format_clock(history->missing_until_ms, until);
