@@ -233,6 +233,8 @@ void gap_exchange_turn(struct gap_exchange *x, const struct gap_exchange_view *v
     const size_t count = view->peers != NULL ? gap_link_peers(view->peers, peer) : 0;
     bool is_arriving = false;
 
+    if (view->is_new)
+        x->learns_since_ms = GAP_EXCHANGE_ALL_MS;
     follow_peers(x, peer, count);
     x->learns_since_ms = 0;
     for (size_t i = 0; i < count; i++) {

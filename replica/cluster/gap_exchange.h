@@ -40,6 +40,7 @@ struct gap_exchange {
 struct gap_exchange_view {
     struct peers *peers; /* NULL if the node has none */
     bool is_settled;     /* the node has recorded the gaps of its last join and restore */
+    bool is_new; /* it will get all its history from the peers that this turn adds */
     uint64_t mono_ms;
 };
 

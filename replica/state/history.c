@@ -94,12 +94,17 @@ void state_run_backfill(struct state *s, uint64_t now_ms)
 
 /* ---- the gaps of peers ---- */
 
+static bool has_empty_log(const struct state *s)
+{
+    return core_streams(node_core(s->node))->table == NULL;
+}
+
 /* A node gets history from its peers if it begins with an empty log, or with a backup. */
 void state_start_gap_exchange(struct state *s)
 {
     uint64_t since_ms = 0;
 
-    if (core_streams(node_core(s->node))->table == NULL)
+    if (has_empty_log(s))
         since_ms = GAP_EXCHANGE_ALL_MS;
     else if (s->gaps.backup_ms != UINT64_MAX)
         since_ms = max_u64(s->gaps.backup_ms, GAP_EXCHANGE_ALL_MS);
@@ -111,6 +116,8 @@ void state_exchange_gaps(struct state *s, uint64_t now_ms)
     const struct gap_exchange_view view = {
         .peers = s->network != NULL ? network_peers(s->network) : NULL,
         .is_settled = gap_recorder_is_settled(&s->gaps),
+        /* A static cluster can be joined by a reload. With a roster, only a start follows a join. */
+        .is_new = !cluster_has_roster(&s->cluster) && has_empty_log(s),
         .mono_ms = now_ms};
     struct gap_list fetched = {0};
 

@@ -32,6 +32,15 @@ class Replay(GapsTest):
         new.restore(backup)
         self.assertIn(gap["id"], [each["id"] for each in gaps(new)])
 
+    def test_a_node_that_joins_a_static_cluster_by_a_reload_learns_its_gaps(self):
+        pair = source, new = self.restored(), self.machine("new").start()
+        for node, peer in pair, reversed(pair):
+            key = peer.status()["key"]
+            node.peer_sections = f"[peer {peer.name}]\naddress = 127.0.0.1:{peer.peer_port}\nkey = {key}\n"
+            node.reload()
+        wait_in_sync(source, new)
+        eventually(lambda: gaps(new, "restore"), 30, "the gap has arrived")
+
     def test_a_dismissal_names_the_nodes_that_need_it_and_is_not_passed_on(self):
         source = self.restored()
         second = self.newcomer(source, "second")

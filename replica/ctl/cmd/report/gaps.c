@@ -160,7 +160,6 @@ static void print_paragraph(const char *text)
 
     printf("%*s", INDENT, "");
     ctl_print_wrapped(text, INDENT, INDENT);
-    putchar('\n');
 }
 
 static void print_text(const json_t *row)
