@@ -38,7 +38,7 @@ def add_calls(node: Measured, clock: ShiftedClock, calls: int) -> None:
     """Spreads the calls over four weeks. Those of a batch overlap, and are of one phone."""
     with Program(f"{node.state}/ipc/control") as program:
         for first in range(0, calls, BATCH):
-            clock.set(clock.now() + 28 * DAY * BATCH // calls)
+            clock.elapse(28 * DAY * BATCH // calls)
             batch = first // BATCH
             phone = GUEST if batch % GUEST_SHARE == 0 else str(1000 + batch % PHONES)
             requests = [{"do": "count", "counter": name, "of": phone, "per": per, "id": f"{call}-{per}",
