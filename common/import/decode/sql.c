@@ -10,10 +10,11 @@
  * key such as "Insert coin" or "Drop table 4" does not match. */
 enum { FORM_WORDS = 6 };
 static const char *const forms[][FORM_WORDS] = {
-    {"INSERT", "@", "?", "VALUES", "("},     {"INSERT", "@", "?", "SELECT"},
-    {"INSERT", "@", "SET", "@", "="},        {"REPLACE", "@", "?", "VALUES", "("},
-    {"UPDATE", "@", "SET", "@", "="},        {"MERGE", "@", "USING", "("},
-    {"MERGE", "@", "@", "USING", "("},       {"COPY", "@", "?", "FROM", "STDIN"},
+    {"INSERT", "@", "?", "VALUES", "("},        {"INSERT", "INTO", "@", "?", "SELECT"},
+    {"INSERT", "INTO", "@", "?", "OVERRIDING"}, {"INSERT", "@", "SET", "@", "="},
+    {"REPLACE", "@", "?", "VALUES", "("},       {"UPDATE", "@", "SET", "@", "="},
+    {"UPDATE", "OR", "INSERT", "INTO"},         {"MERGE", "@", "USING", "("},
+    {"MERGE", "@", "@", "USING", "("},          {"COPY", "@", "?", "FROM", "STDIN"},
     {"CREATE", "TABLE", "@", "(", "@", "@"},
 };
 
@@ -48,8 +49,9 @@ static struct slice take_word(struct slice *text)
 
 static bool is_modifier(struct slice word)
 {
-    static const char *const modifiers[] = {"INTO", "IGNORE", "DELAYED", "OR", "REPLACE",
-                                            "IF",   "NOT",    "EXISTS",  "AS"};
+    static const char *const modifiers[] = {"INTO",    "IGNORE", "DELAYED",     "OR",
+                                            "REPLACE", "IF",     "NOT",         "EXISTS",
+                                            "AS",      "ALL",    "LOW_PRIORITY"};
 
     for (size_t i = 0; i < sizeof modifiers / sizeof *modifiers; i++)
         if (slice_equals(word, modifiers[i]))
@@ -84,6 +86,9 @@ static bool take(struct slice *text, const char *expected)
 
 static bool starts_with_statement(struct slice text)
 {
+    /* A tab after the first word separates a key, such as "replace", from its value. */
+    if (slice_starts_with(slice_from(text, slice_find(text, SPACE)), "\t"))
+        return false;
     for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
         struct slice rest = text;
         size_t n = 0;

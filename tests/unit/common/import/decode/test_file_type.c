@@ -51,6 +51,11 @@ Test(file_type, sql_is_recognized_whichever_tool_wrote_it)
         "create table if not exists b(n text);",
         "START TRANSACTION;\nUPDATE `b` SET `n` = '1' WHERE `id` = 1;",
         "MERGE INTO b AS t\nUSING (SELECT '1') AS s",
+        "--\nINSERT INTO public.b (id, n) OVERRIDING SYSTEM VALUE VALUES (1, '1');",
+        "SET DEFINE OFF;\nINSERT ALL\nINTO b (n) VALUES ('1')\nSELECT 1 FROM dual;",
+        "INSERT LOW_PRIORITY INTO b VALUES\n('1');",
+        "UPDATE OR INSERT INTO B (N) VALUES ('1') MATCHING (N);",
+        "BEGIN;\nINSERT INTO b (n)\nSELECT '1';",
     };
 
     for (size_t i = 0; i < sizeof scripts / sizeof *scripts; i++) {
@@ -67,6 +72,10 @@ Test(file_type, a_list_may_have_words_and_values_of_sql)
         "name,query\nadd,INSERT INTO b VALUES (1)\n",
         "name,query\nadd,\"BEGIN;\nINSERT INTO b VALUES (1);\"\n",
         "-- blocked\n2125550100\nINSERT INTO b VALUES (1);\n",
+        "name,number\nInsert Coin Select,2125550100\n",
+        "Insert Coin\nSelect Comfort\n",
+        "insert\t1\nselect\t2\n",
+        "replace\tREPLACE INTO b VALUES (1)\n",
         "/* never closed\nINSERT",
     };
 
