@@ -9,6 +9,7 @@ import runpy
 import socket
 import unittest
 from types import SimpleNamespace
+from unittest import mock
 
 from support.documents import links, text_of
 from support.example_programs import EXAMPLES, PAGE, start_example
@@ -81,6 +82,18 @@ class Calls(unittest.TestCase):
             self.assertRaises(tally.Hangup, call.run, "SET VARIABLE", "customer", "1")
             self.assertRaises(tally.Hangup, call.play, "beep")
 
+    def test_a_loop_that_waits_for_a_variable_ends_with_the_call(self):
+        call = self.call("201", "200 result=0\n" * 2 + "HANGUP\n" + "200 result=0\n" * 2 + "200 result=1 (7)\n" * 2)
+        self.assertEqual([call.get("approved") for _ in range(3)], [""] * 3)
+        self.assertRaises(tally.Hangup, call.get, "approved")
+        self.assertEqual([call.get("ANSWEREDTIME"), call.get("ANSWEREDTIME")], ["7", "7"])
+
+    def test_a_program_that_has_caught_the_hangup_may_read_a_variable_twice(self):
+        for responses in "200 result=-1\nHANGUP\n", "HANGUP\n200 result=-1\n":
+            call = self.call("201", responses + "200 result=1 (7)\n" * 2)
+            self.assertRaises(tally.Hangup, call.run, "EXEC", "Dial", "PJSIP/202")
+            self.assertEqual([call.get("ANSWEREDTIME"), call.get("ANSWEREDTIME")], ["7", "7"])
+
     def test_a_usage_text_does_not_shift_later_results(self):
         call = self.call("201", "520-Invalid command syntax.\nText\n520 End of proper usage.\n200 result=1 (12)\n")
         self.assertRaisesRegex(ValueError, "syntax", call.run, "SAY NUMBER")
@@ -96,6 +109,16 @@ class Calls(unittest.TestCase):
                 tally._serve_call(application, call, None)
             self.assertEqual(call.writer.getvalue().decode(), f'STREAM FILE "{sound}" ""\n')
             self.assertEqual("Traceback" in logs.output[0], sound != "im-sorry")
+
+
+class Retries(unittest.TestCase):
+    def test_a_late_attempt_waits_only_for_the_rest_of_the_ten_seconds(self):
+        sleeps, timeouts = [], []
+        clock = SimpleNamespace(monotonic=lambda: 3 * len(sleeps), sleep=sleeps.append)
+        with (mock.patch.dict(tally.Node.request.__globals__, time=clock),
+              mock.patch.object(socket.socket, "settimeout", timeouts.append), self.assertRaises(tally.Failed)):
+            tally.Node(os.path.join(EXAMPLES, "missing")).request({"do": "count", "counter": "visitors"})
+        self.assertEqual(timeouts, [10, 7, 4, 1, 1])
 
 
 class Programs(ServerTest):
