@@ -85,8 +85,9 @@ class Renaming(InterruptedTest):
         self.assertEqual([dial(branch, "202", 9, site="b-") for _ in range(2)], ["allowed", "no-minutes"])
         self.assertIn("site=b-", office.ctl("recall", "TALLY_terms", "--of", "b-205").stdout)
 
-        for node, phone, amount, payment in ((branch, "b-205", 50, 1), (office, "b-205", 30, 2),
-                                             (office, "205", 100, 1), (office, "office", 40, 4), (office, "205", 30, 2)):
+        repeated = ((branch, "b-205", 50, 1), (office, "b-205", 30, 2), (office, "205", 100, 1),
+                    (office, "office", 40, 4))
+        for node, phone, amount, payment in *repeated, (office, "205", 30, 2):
             pay(node, phone, amount, f"payment-{payment}")
         wait_in_sync(office, branch)
         self.assertEqual(totals(office, "prepaid"), {"205": -120, "b-205": -75, "b-405": -20, "office": -39})
