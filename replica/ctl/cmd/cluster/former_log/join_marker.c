@@ -7,7 +7,7 @@
 
 #include "common/rules/phone_notes.h"
 
-#define EXPLANATION "This merge needs tallyctl 0.9.0 or later, which knows these options:"
+#define EXPLANATION "This merge needs a later tallyctl than 0.8.0, because of its options:"
 static_assert(sizeof EXPLANATION > NAME_MAX_BYTES, "it must stop older versions");
 
 size_t join_marker_format(const struct join_marker *marker,
