@@ -297,7 +297,7 @@ ROUTES = table(route, [
 # Commands and options whose effect does not depend on a kind of name. The tests of each command cover them.
 OTHER_COMMAND_OPTIONS = {
     "backup": "with-key keep history", "checkpoint": "", "close": "forget",
-    "cluster": "address merge prefix add drop force no-install format",
+    "cluster": "address merge prefix keep add drop force no-install format",
     "config": "", "counters": "sort reverse format limit all", "doctor": "", "epoch": "", "etcd": "",
     "export": "format by node tag since until month all kind name of", "fsck": "", "help": "", "key": "fingerprint",
     "import": "key-column value-column sheet yes",

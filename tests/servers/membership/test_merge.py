@@ -208,6 +208,7 @@ class OnlyOnce(MergeTest):
         office.ctl("forget", "barred", "--of", "0900*")
         office.ctl("cluster", "remove", "branch")
         branch.wait_problem("removed")
+        self.assertIn("--prefix cannot rename", self.join(branch, office, "--merge", "--prefix", "b-", code=1))
         self.assertIn("kept its log", self.join(branch, office, "--merge"))
         wait_in_sync(office, branch)
         self.assertUnchanged(office)

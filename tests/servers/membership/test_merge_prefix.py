@@ -95,13 +95,27 @@ class Renaming(InterruptedTest):
         self.assertEqual(stays(branch, "b-Desk")[0], 4)
         self.assertEqual([dial(branch, "Desk", 2, site="b-") for _ in range(2)], ["allowed", "no-minutes"])
 
-    def test_named_phones_are_renamed_at_a_site_without_the_rules(self):
+    def test_a_site_with_named_phones_and_without_the_rules_says_which_keys_to_keep(self):
         office, branch = self.site("office"), self.site("branch")
         office.use("minutes", "bob", 9)
-        for phone, minutes in ("alice", 1), ("bob", 2), ("b-alice", 4):
+        for phone, minutes in ("alice", 1), ("bob", 2), ("pool", 8), ("1001", 3), ("b-alice", 4):
             branch.use("minutes", phone, minutes)
+        self.assertIn("whether keys such as bob are phones", self.join(branch, office, *PREFIX, code=1))
+        self.assertIn('has the key "pol"', self.join(branch, office, *PREFIX, "--keep", "pol", code=1))
+        self.interrupt(branch, office, "merge-", "--prefix", "b-", "--keep", "pool,1001")
+        self.assertIn("cannot be changed", self.join(branch, None, *PREFIX, "--keep", "", code=1))
+        self.join(branch, None, *PREFIX)
+        self.assertEqual(totals(branch, "minutes"), {"bob": 9, "b-alice": 5, "b-bob": 2, "pool": 8, "1001": 3})
+
+    def test_extensions_are_renamed_in_every_quota_that_the_test_call_has_counted(self):
+        office, branch = self.site("office"), self.site("branch")
+        office.use("talk", "202", 9)
+        for quota, key, amount in (("talk", "201", 1), ("talk", "202", 2), ("talk", "office", 3), ("faxes", "301", 4),
+                                   *(("talk", f"b-20{room}", 10) for room in (1, 3, 4))):
+            branch.use(quota, key, amount)
         self.join(branch, office, *PREFIX)
-        self.assertEqual(totals(branch, "minutes"), {"bob": 9, "b-alice": 5, "b-bob": 2})
+        self.assertEqual((totals(branch, "talk"), totals(branch, "faxes")),
+                         ({"202": 9, "b-201": 11, "b-202": 2, "b-203": 10, "b-204": 10, "office": 3}, {"301": 4}))
 
     def test_a_payment_that_the_log_no_longer_has_suppresses_none_at_the_other_site(self):
         office, branch = self.site("office"), self.site("branch", "[log]\nkeep-size = 0\n")
@@ -129,6 +143,7 @@ class Renaming(InterruptedTest):
         self.assertIn("cluster join --merge --prefix b-", self.join(branch, office, "--merge", code=1, compares=False))
         self.assertIn("counted for 201, without the prefix", self.join(branch, None, *PREFIX, code=1))
         dial(branch, "201", 2, site="b-")
+        self.assertIn("To begin, add --merge", self.join(branch, None, "--prefix", "b-", code=1))
         self.join(branch, None, *PREFIX)
         self.assertEqual([bill(branch, "--of", phone) for phone in ("201", "b-201")], [(60, 0), (5, 0)])
 
@@ -170,6 +185,22 @@ class Refusals(MergeTest):
         dial(office, "777", site="b-")
         dial(branch, "401", site="b-")
         self.assertRefused(branch, office, "already uses the prefix b-")
+        dial(office, "401", site="b-")
+        dial(branch, "402", site="c-")
+        self.assertRefused(branch, office, "phone b-401.*called under another prefix.*--force --prefix c-",
+                           ["--merge", "--prefix", "c-"])
+
+    def test_a_site_without_the_rules_needs_the_prefix_that_its_calls_have(self):
+        office, branch = self.site("office"), self.site("branch")
+        for phone in "401", "b-401":
+            branch.use("minutes", phone, 1)
+        self.assertRefused(branch, office, "TALLY_SITE=b-, but earlier phones such as 401 lack", ["--merge"])
+
+    def test_a_shared_credit_that_both_sites_use_is_no_shared_phone(self):
+        office, branch = self.sites()
+        for node in office, branch:
+            call(node, "count", ("prepaid", "of=office"))
+        self.assertIn("both sides have a quota key office", self.join(branch, office, "--merge"))
 
     def test_a_prefix_must_be_valid_and_belongs_to_a_merge(self):
         branch = self.site("branch")

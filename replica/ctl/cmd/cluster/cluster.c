@@ -114,8 +114,8 @@ static const struct subcommand {
     {"invite", ctl_cluster_invite, {TAKES(ADDRESS), TAKES(NO_INSTALL)}},
     {"join",
      ctl_cluster_join,
-     {TAKES(ADDRESS), TAKES(MERGE), TAKES(PREFIX), TAKES(ADD), TAKES(DROP), TAKES(FORCE),
-      TAKES(NO_INSTALL)}},
+     {TAKES(ADDRESS), TAKES(MERGE), TAKES(PREFIX), TAKES(KEEP), TAKES(ADD), TAKES(DROP),
+      TAKES(FORCE), TAKES(NO_INSTALL)}},
     {"remove", ctl_cluster_remove, {TAKES(FORCE)}},
     {"adopt", adopt, {TAKES(ADDRESS), TAKES(NO_INSTALL)}},
 };
@@ -183,10 +183,12 @@ const struct ctl_command ctl_cluster_command = {
     .option = {{CTL_OPT_ADDRESS, "invite, join, adopt: this node's address for peers"},
                {CTL_OPT_MERGE, "join: bring this node's counters, lists and bills"},
                {CTL_OPT_PREFIX, "join: put this TALLY_SITE before the merged phones"},
+               {CTL_OPT_KEEP, "join: the keys that are no phones, such as office"},
                {CTL_OPT_ADD, "join: bring only its counters"},
                {CTL_OPT_DROP, "join: bring nothing"},
                {CTL_OPT_FORCE, "remove: do not wait; join: unite phones of one name"},
                {CTL_OPT_NO_INSTALL, "do not install etcd if it is missing"},
                {CTL_OPT_FORMAT, "list: " CTL_FORMAT_HELP}},
+    .value_name = {[CTL_OPT_KEEP] = "KEYS"},
     .run = cluster_run,
 };

@@ -410,6 +410,18 @@ static bool is_back_from_running_alone(const struct join *j)
     return true;
 }
 
+static bool has_useless_prefix(const struct join *j)
+{
+    if (j->ctl->cmdline->option[CTL_OPT_PREFIX] == NULL || !j->new_key ||
+        j->without_counts)
+        return false;
+    ctl_complain(
+        "this machine is a former member, and the cluster already has its phones, so "
+        "--prefix cannot rename them. Join without it, and see \"Give a member a prefix\" "
+        "in cluster.md");
+    return true;
+}
+
 /* ---- switching the local node over ---- */
 
 static void warn_about_nat(const struct join *j)
@@ -744,7 +756,8 @@ static enum ctl_exit enter_cluster(struct join *j)
         code = negotiate_admission(j);
     if (code != CTL_OK)
         return code;
-    if ((j->merge && is_back_from_running_alone(j)) || !can_reach_inviter(j) ||
+    if ((j->merge && is_back_from_running_alone(j)) || has_useless_prefix(j) ||
+        !can_reach_inviter(j) ||
         (j->merge && j->without_counts && j->has_blocks && !can_reach_all_members(j)))
         return CTL_FAILED;
     warn_about_nat(j);
@@ -759,6 +772,27 @@ static bool resumes_merge(const struct join *j)
            json_get_true(json_object_get(j->status, "nodes"), "to_merge");
 }
 
+static enum ctl_exit check_options(const struct join *j)
+{
+    const char *const *option = j->ctl->cmdline->option;
+    const char *prefix = option[CTL_OPT_PREFIX], *keep = option[CTL_OPT_KEEP];
+
+    if (j->merge + (option[CTL_OPT_ADD] != NULL) + j->drop > 1)
+        return ctl_usage_error("--merge, --add and --drop are mutually exclusive");
+    if (option[CTL_OPT_FORCE] != NULL && !j->merge)
+        return ctl_usage_error("cluster join does not take --force without --merge");
+    if (prefix != NULL && !j->merge && (j->add || j->drop))
+        return ctl_usage_error(
+            "--prefix renames the phones of a merge, so it needs --merge");
+    if (prefix != NULL && !site_prefix_valid(prefix))
+        return ctl_usage_error("--prefix %.64s: expected " SITE_PREFIX_EXPECTED, prefix);
+    if (keep != NULL && prefix == NULL)
+        return ctl_usage_error("cluster join does not take --keep without --prefix");
+    if (keep != NULL && strlen(keep) >= MERGE_KEEP_SIZE)
+        return ctl_usage_error("--keep: expected at most %d bytes", MERGE_KEEP_SIZE - 1);
+    return CTL_OK;
+}
+
 enum ctl_exit ctl_cluster_join(struct ctl *ctl, const json_t *status)
 {
     static struct join j;
@@ -771,16 +805,8 @@ enum ctl_exit ctl_cluster_join(struct ctl *ctl, const json_t *status)
     j.merge = option[CTL_OPT_MERGE] != NULL;
     j.add = j.merge || option[CTL_OPT_ADD] != NULL;
     j.drop = option[CTL_OPT_DROP] != NULL;
-    if (j.merge + (option[CTL_OPT_ADD] != NULL) + j.drop > 1)
-        return ctl_usage_error("--merge, --add and --drop are mutually exclusive");
-    if (option[CTL_OPT_FORCE] != NULL && !j.merge)
-        return ctl_usage_error("cluster join does not take --force without --merge");
-    if (option[CTL_OPT_PREFIX] != NULL && !j.merge && (j.add || j.drop))
-        return ctl_usage_error(
-            "--prefix renames the phones of a merge, so it needs --merge");
-    if (option[CTL_OPT_PREFIX] != NULL && !site_prefix_valid(option[CTL_OPT_PREFIX]))
-        return ctl_usage_error("--prefix %.64s: expected " SITE_PREFIX_EXPECTED,
-                               option[CTL_OPT_PREFIX]);
+    if (check_options(&j) != CTL_OK)
+        return CTL_USAGE;
     if (resumes_merge(&j))
         snprintf(j.key, sizeof j.key, "%s", json_get_text(status, "key", ""));
     else

@@ -291,8 +291,20 @@ static uint64_t start_of_last_month_ms(uint64_t now_ms)
     return start > 0 ? (uint64_t)start * 1000 : 0;
 }
 
-bool former_log_choose_options(struct former_log *log, const json_t *status,
-                               const char *prefix)
+void former_log_take_renaming(const struct ctl_cmdline *cmdline,
+                              struct merge_options *options)
+{
+    const char *prefix = cmdline->option[CTL_OPT_PREFIX],
+               *keep = cmdline->option[CTL_OPT_KEEP];
+
+    if (prefix == NULL || (keep == NULL && strcmp(prefix, options->prefix) == 0))
+        return;
+    snprintf(options->prefix, sizeof options->prefix, "%s", prefix);
+    snprintf(options->keep, sizeof options->keep, "%s", keep != NULL ? keep : "");
+    options->has_keep = keep != NULL;
+}
+
+bool former_log_choose_options(struct former_log *log, const json_t *status)
 {
     struct merge_options *options = &log->marker.options;
     struct former_history unarchived = {0};
@@ -303,8 +315,7 @@ bool former_log_choose_options(struct former_log *log, const json_t *status,
                                       start_of_last_month_ms(now_ms));
     bool ok;
 
-    if (prefix != NULL)
-        snprintf(options->prefix, sizeof options->prefix, "%s", prefix);
+    former_log_take_renaming(log->ctl.cmdline, options);
     if (*log->archive == '\0' || reads_archive(log))
         return true;
     /* The date applies to all segments, because the node may archive more before it joins. So it

@@ -32,11 +32,12 @@ bool former_log_open_current(struct former_log *log, const struct ctl *ctl,
                              const json_t *status);
 void former_log_close(struct former_log *log);
 
+/* Copies --prefix and --keep from the command line. It keeps what the command does not change. */
+void former_log_take_renaming(const struct ctl_cmdline *cmdline,
+                              struct merge_options *options);
 /* Sets log->marker.options for a merge that has not begun. If the node has an archive, that is read
- * back to keep-time or the start of last month, whichever is earlier. A stored date is kept, and so
- * is the prefix if `prefix` is NULL. */
-bool former_log_choose_options(struct former_log *log, const json_t *status,
-                               const char *prefix);
+ * back to keep-time or the start of last month, whichever is earlier. A stored date is kept. */
+bool former_log_choose_options(struct former_log *log, const json_t *status);
 /* Writes log->marker, durably. */
 bool former_log_save_marker(const struct former_log *log);
 

@@ -191,8 +191,6 @@ static json_t *distinct(const char *what)
 
 static bool read_state(struct scan *s, struct ctl *ctl, const json_t *status)
 {
-    s->phones->country =
-        (unsigned)json_get_number(json_object_get(status, "settings"), "country");
     s->inventory = json_pack(
         "{s:s, s:s, s:I, s:o, s:o, s:{}, s:{}, s:{}, s:{}, s:{}, s:{}, s:{}}", "node",
         json_get_text(status, "node", "?"), "cluster",
@@ -305,7 +303,8 @@ static bool write_file(const json_t *inventory)
 
 void inventory_publish(struct ctl *ctl, const json_t *status)
 {
-    struct site_phones phones = {0};
+    struct site_phones phones = {.country = (unsigned)json_get_number(
+                                     json_object_get(status, "settings"), "country")};
     struct scan s = {.phones = &phones, .names_max = NAMES_MAX};
     /* A node that is catching up cannot list its data. */
     bool ok = !json_get_true(status, "catching_up") && read_state(&s, ctl, status);

@@ -8,9 +8,13 @@
 #include "common/text/name.h"
 #include "replica/cluster/join.h"
 
+enum { MERGE_KEEP_SIZE = 256 }; /* with the NUL */
+
 /* What a merge carries. This cannot change once it has begun. */
 struct merge_options {
     char prefix[SITE_PREFIX_SIZE]; /* for the names of phones, or "" */
+    bool has_keep;                 /* --keep was given with the prefix. */
+    char keep[MERGE_KEEP_SIZE];    /* its comma-separated keys */
     /* The wall-clock time back to which the archive is read, or 0 to leave it out. */
     uint64_t archive_since_ms;
 };

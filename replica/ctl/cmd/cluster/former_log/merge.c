@@ -29,8 +29,13 @@ static void write_claim(struct merge *m, const char *value)
 
 /* ---- the plan ---- */
 
-static void print_choices(const struct former_log *log)
+static void print_choices(const struct former_log *log, size_t shared)
 {
+    const char *tried = log->marker.options.prefix;
+    /* A prefix that has been tried is in use if phones are still shared. */
+    const char *prefix = shared > 0 && strcmp(tried, "b-") == 0 ? "c-"
+                         : shared > 0                           ? "b-"
+                                                                : tried;
     char path[PATH_MAX];
 
     ctl_complain(
@@ -40,8 +45,8 @@ static void print_choices(const struct former_log *log)
         stderr,
         "If each name is the same phone at both sites, unite their totals and bills:\n"
         "    " CLUSTER_JOIN_MERGE_COMMAND " --force\n"
-        "Otherwise set TALLY_SITE=b- in this site's Asterisk, make a test call, and run:\n"
-        "    " CLUSTER_JOIN_MERGE_COMMAND " --prefix b-\n"
+        "Otherwise set TALLY_SITE=%s in this site's Asterisk, make a test call, and run:\n"
+        "    " CLUSTER_JOIN_MERGE_COMMAND " --prefix %s\n"
         "Or bring only the counters:\n"
         "    tallyctl cluster join --add\n" SHARED_ROOMS_RULE
         "Now that this node has joined, do that as follows, while the room makes no calls:\n"
@@ -49,7 +54,7 @@ static void print_choices(const struct former_log *log)
         "    tallyctl check-out PHONE  # bill the cluster's\n"
         "    " CLUSTER_JOIN_MERGE_COMMAND " --force\n"
         "    tallyctl check-out PHONE  # clear this site's totals and credit\n",
-        realpath(log->dir, path) != NULL ? path : log->dir);
+        prefix, prefix, realpath(log->dir, path) != NULL ? path : log->dir);
 }
 
 /* A merge cannot be undone, and only the operator knows whether two phones 201 are one. A prefix that
@@ -58,7 +63,8 @@ static bool check_new_merge(struct merge *m, bool has_new_prefix)
 {
     const struct merge_rename *rename = &m->writer.rename;
     const bool is_forced = m->ctl->cmdline->option[CTL_OPT_FORCE] != NULL;
-    struct site_phones later = {.country = rename->phones.country};
+    struct site_phones later = {.country = rename->phones.country,
+                                .own_quotas = rename->own_quotas};
     struct prefix_finding finding = {PREFIX_OK, NULL};
     size_t shared = 0;
     const bool ok = shared_phones_find(m->ctl, rename, &later, &shared) == CTL_OK;
@@ -77,8 +83,12 @@ static bool check_new_merge(struct merge *m, bool has_new_prefix)
             stderr);
     }
     m->awaits_decision = ok && !is_forced && (shared > 0 || finding.problem != PREFIX_OK);
-    if (m->awaits_decision)
-        print_choices(m->writer.log);
+    if (m->awaits_decision) {
+        print_choices(m->writer.log, shared);
+    } else if (ok && has_new_prefix && m->ctl->cmdline->option[CTL_OPT_MERGE] == NULL) {
+        ctl_complain("nothing is merged yet. To begin, add --merge");
+        m->awaits_decision = true;
+    }
     return ok && !m->awaits_decision;
 }
 
@@ -86,9 +96,8 @@ static bool load_phones(struct merge *m)
 {
     struct merge_writer *w = &m->writer;
 
-    w->rename.phones.country =
-        (unsigned)json_get_number(json_object_get(w->status, "settings"), "country");
-    return inventory_read_former_phones(w->log, &w->rename.phones) &&
+    return merge_rename_begin(&w->rename, w->log, w->status) &&
+           inventory_read_former_phones(w->log, &w->rename.phones) &&
            merge_rename_load(&w->rename, w->log);
 }
 
@@ -96,19 +105,23 @@ static bool load_phones(struct merge *m)
 static bool settle_options(struct merge *m)
 {
     struct former_log *log = m->writer.log;
-    const char *stored = log->marker.options.prefix,
-               *given = m->ctl->cmdline->option[CTL_OPT_PREFIX];
-    const bool has_new_prefix = given != NULL && strcmp(given, stored) != 0;
+    const struct merge_options *stored = &log->marker.options;
+    struct merge_options given = *stored;
+    bool is_new;
 
-    m->writer.rename.prefix = stored;
+    former_log_take_renaming(m->ctl->cmdline, &given);
+    is_new =
+        strcmp(given.prefix, stored->prefix) != 0 ||
+        (given.has_keep && (!stored->has_keep || strcmp(given.keep, stored->keep) != 0));
+    m->writer.rename.prefix = stored->prefix;
     if (!m->has_begun)
-        return former_log_choose_options(log, m->writer.status, given) &&
-               load_phones(m) && check_new_merge(m, has_new_prefix) &&
-               former_log_save_marker(log);
-    if (has_new_prefix)
-        ctl_complain("this merge has begun with %s%s, which cannot be changed",
-                     *stored != '\0' ? "the prefix " : "no prefix", stored);
-    return !has_new_prefix && (*stored == '\0' || load_phones(m));
+        return former_log_choose_options(log, m->writer.status) && load_phones(m) &&
+               check_new_merge(m, is_new) && former_log_save_marker(log);
+    if (is_new)
+        ctl_complain(
+            "this merge has begun with %s%s, so --prefix and --keep cannot be changed",
+            *stored->prefix != '\0' ? "the prefix " : "no prefix", stored->prefix);
+    return !is_new && (*stored->prefix == '\0' || load_phones(m));
 }
 
 static void recall_claim(struct merge_writer *w, const char *key, json_t *claims)

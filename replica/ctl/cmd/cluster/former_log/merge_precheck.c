@@ -16,8 +16,8 @@ struct run {
     const struct merge_precheck *check;
     struct former_log log;
     struct merge_rename rename;
-    json_t *own;      /* the machine's inventory */
-    const char *site; /* TALLY_SITE at its last call, or "" */
+    json_t *own;                 /* the machine's inventory */
+    char site[SITE_PREFIX_SIZE]; /* TALLY_SITE at its last call, or "" */
 };
 
 /* ---- the plan ---- */
@@ -116,12 +116,14 @@ static void print_command(const struct merge_precheck *check, const char *option
     quote = *token == '[' ? "'" : "";
     fprintf(stderr, "    tallyctl cluster join %s%s%s --merge %s%s", quote, token, quote,
             option, value);
+    if (given[CTL_OPT_KEEP] != NULL)
+        fprintf(stderr, " --keep '%s'", given[CTL_OPT_KEEP]);
     if (given[CTL_OPT_ADDRESS] != NULL)
         fprintf(stderr, " --address '%s'", given[CTL_OPT_ADDRESS]);
     fputs(given[CTL_OPT_NO_INSTALL] != NULL ? " --no-install\n" : "\n", stderr);
 }
 
-static void print_next_commands(const struct run *r)
+static void print_prefix_command(const struct run *r)
 {
     const json_t *cluster = r->check->inventory;
     char prefix[SITE_PREFIX_SIZE];
@@ -130,15 +132,30 @@ static void print_next_commands(const struct run *r)
     for (char letter = 'b'; letter <= 'z' && comparison_uses_prefix(cluster, prefix);
          letter++)
         snprintf(prefix, sizeof prefix, "%c-", letter);
+    if (strcmp(prefix, r->rename.prefix) == 0) {
+        fputs(
+            "Those phones have called under another prefix, so this one does not rename them.\n"
+            "If that was only a test, --force puts those calls on the other site's bills.\n",
+            stderr);
+        return;
+    }
     fprintf(
         stderr,
         "If those are different phones, follow \"Sites with the same extensions\" in cluster.md:\n"
         "set TALLY_SITE=%s in this site's Asterisk, make a test call, and run:\n",
         prefix);
     print_command(r->check, "--prefix ", prefix);
+}
+
+/* A forced merge needs the prefix too. */
+static void print_next_commands(const struct run *r)
+{
+    const char *prefix = r->rename.prefix;
+
+    print_prefix_command(r);
     fputs("If each name is the same phone at both sites, unite their totals and bills:\n",
           stderr);
-    print_command(r->check, "--force", "");
+    print_command(r->check, *prefix != '\0' ? "--force --prefix " : "--force", prefix);
     fputs(SHARED_ROOMS_RULE, stderr);
 }
 
@@ -147,16 +164,13 @@ static void print_next_commands(const struct run *r)
 static bool read_log(struct run *r)
 {
     const struct merge_precheck *check = r->check;
-    const struct site_phone *last;
 
     if (!former_log_open_current(&r->log, check->ctl, check->status) ||
-        !former_log_choose_options(&r->log, check->status,
-                                   check->ctl->cmdline->option[CTL_OPT_PREFIX]))
+        !former_log_choose_options(&r->log, check->status) ||
+        !merge_rename_begin(&r->rename, &r->log, check->status))
         return false;
-    r->rename.prefix = r->log.marker.options.prefix;
     r->own = inventory_of_log(&r->log, check->status, &r->rename.phones);
-    last = prefix_last_caller(&r->rename.phones, r->rename.prefix);
-    r->site = last != NULL ? last->site : "";
+    prefix_of_site(&r->rename.phones, r->site);
     return r->own != NULL && merge_rename_load(&r->rename, &r->log);
 }
 

@@ -126,6 +126,59 @@ static bool add_event(void *arg, const struct event *event)
     return !l->out_of_memory && add_quota(l, event->name, event->of);
 }
 
+static bool add_own_quota(void *arg, const struct event *event)
+{
+    struct load *l = arg;
+    char name[NAME_MAX_BYTES + 1];
+
+    if (event->kind != EVENT_QUOTA || event->change != EVENT_COUNT ||
+        !slice_starts_with((struct slice){event->of.bytes, event->of.len},
+                           l->rename->prefix))
+        return true;
+    snprintf(name, sizeof name, "%.*s", event->name.len, event->name.bytes);
+    l->out_of_memory =
+        json_object_set_new_nocheck(l->rename->own_quotas, name, json_true()) != 0;
+    return !l->out_of_memory;
+}
+
+static bool check_memory(const struct load *l)
+{
+    if (l->out_of_memory)
+        ctl_complain("out of memory");
+    return !l->out_of_memory;
+}
+
+bool merge_rename_begin(struct merge_rename *r, struct former_log *log,
+                        const json_t *status)
+{
+    const struct merge_options *options = &log->marker.options;
+    struct load l = {.rename = r};
+    bool ok;
+
+    r->prefix = options->prefix;
+    r->phones.country =
+        (unsigned)json_get_number(json_object_get(status, "settings"), "country");
+    r->phones.keep = options->has_keep ? options->keep : NULL;
+    r->phones.own_quotas = r->own_quotas = json_object();
+    ok = *r->prefix == '\0' || former_log_read(log, add_own_quota, &l);
+    return check_memory(&l) && ok;
+}
+
+/* A mistyped key would be renamed. */
+static bool check_kept(const struct site_phones *phones)
+{
+    struct slice list = {phones->keep, phones->keep != NULL ? strlen(phones->keep) : 0};
+    struct msg_text key;
+
+    while (site_phones_next_kept(&list, &key))
+        if (site_phones_find(phones, key) == NULL) {
+            ctl_complain("--keep: no quota that counts by phone has the key \"%.*s\"",
+                         key.len, key.bytes);
+            return false;
+        }
+    return true;
+}
+
 bool merge_rename_load(struct merge_rename *r, struct former_log *log)
 {
     struct load l = {.rename = r};
@@ -135,11 +188,10 @@ bool merge_rename_load(struct merge_rename *r, struct former_log *log)
         return true;
     r->quotas = json_object();
     r->receipts = json_object();
-    ok = listing_each(&log->ctl, "limits", NULL, add_total, &l) == CTL_OK &&
+    ok = check_kept(&r->phones) &&
+         listing_each(&log->ctl, "limits", NULL, add_total, &l) == CTL_OK &&
          !l.out_of_memory && former_log_read(log, add_event, &l);
-    if (l.out_of_memory)
-        ctl_complain("out of memory");
-    return ok;
+    return check_memory(&l) && ok;
 }
 
 void merge_rename_clear(struct merge_rename *r)
@@ -147,7 +199,8 @@ void merge_rename_clear(struct merge_rename *r)
     site_phones_clear(&r->phones);
     json_decref(r->quotas);
     json_decref(r->receipts);
-    r->quotas = r->receipts = NULL;
+    json_decref(r->own_quotas);
+    r->own_quotas = r->quotas = r->receipts = NULL;
 }
 
 void merge_rename_print(const struct merge_rename *r)
@@ -171,4 +224,6 @@ void merge_rename_print(const struct merge_rename *r)
     item_line_print(&renamed, label);
     item_line_print(&quotas, "quotas in which they are renamed:");
     item_line_print(&kept, "keys that are not known as phones, and keep their names:");
+    if (*kept.text != '\0' && r->phones.keep == NULL)
+        ctl_complain("if some of those are phones, name only the others with --keep");
 }

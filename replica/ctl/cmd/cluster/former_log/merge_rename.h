@@ -5,16 +5,20 @@
 #include "replica/ctl/cmd/cluster/former_log/former_log.h"
 #include "replica/ctl/cmd/cluster/former_log/site_phones.h"
 
-/* Zero-initialize it, and set `prefix` and `phones.country`. With the prefix "", it renames nothing. */
+/* With the prefix "", it renames nothing. */
 struct merge_rename {
     const char *prefix;
     struct site_phones phones;
-    json_t *quotas;   /* the set of quotas that have a renamed key */
+    json_t *own_quotas; /* as in `phones` */
+    json_t *quotas;     /* the set of quotas that have a renamed key */
     json_t *receipts; /* the new id of each logged correction's receipt, by its old id */
     uint64_t dropped_receipts;
 };
 
-/* Finds the quotas and receipts. `phones` must have been read. It prints its own errors. */
+/* Call these in order, and add the log's phones to r->phones in between. The first takes the options
+ * from the log's marker, and needs a zeroed `r`. They print their own errors. */
+bool merge_rename_begin(struct merge_rename *r, struct former_log *log,
+                        const json_t *status);
 bool merge_rename_load(struct merge_rename *r, struct former_log *log);
 void merge_rename_clear(struct merge_rename *r);
 /* Prints the phones and quotas that are renamed, and the keys of the rules' quotas that are not. */

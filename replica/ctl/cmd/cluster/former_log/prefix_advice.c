@@ -37,6 +37,12 @@ void prefix_advice_print(struct prefix_finding finding, const char *prefix)
             "stays wrongly. Check out %s and then %s%s, keep both bills, and add --force",
             phone, phone, prefix, phone);
         break;
+    case PREFIX_UNDECIDED:
+        ctl_complain(
+            "cannot tell whether keys such as %s are phones. Name those that are not, as in "
+            "--keep office, or use --keep '' if all are",
+            phone);
+        break;
     case PREFIX_NUMBER:
         ctl_complain(
             "phone %s is stored as an international number, which the PBX may spell "

@@ -1,17 +1,44 @@
 #include "replica/ctl/cmd/cluster/former_log/prefix_check.h"
 
+#include <string.h>
+
 #include "common/request/key.h"
 
-const struct site_phone *prefix_last_caller(const struct site_phones *phones,
+/* Returns false if the name is not a valid prefix followed by the name of another phone. */
+static bool extends_other_name(const struct site_phones *phones,
+                               const struct site_phone *phone,
+                               char prefix[SITE_PREFIX_SIZE])
+{
+    const struct slice name = {phone->name.bytes, phone->name.len};
+    const size_t len = slice_find(name, "-") + 1;
+
+    return len < name.len && site_prefix_parse((struct slice){name.at, len}, prefix) &&
+           site_phones_find(phones, (struct msg_text){name.at + len,
+                                                      (uint8_t)(name.len - len)}) != NULL;
+}
+
+static const struct site_phone *last_caller(const struct site_phones *phones,
                                             const char *prefix)
 {
     const struct site_phone *last = NULL;
+    char other[SITE_PREFIX_SIZE];
 
     for (const struct site_phone *p = phones->table; p != NULL; p = p->hh.next)
         if (p->last_call > (last != NULL ? last->last_call : 0) &&
-            site_phones_is_phone(phones, prefix, p))
+            (site_phones_is_phone(phones, prefix, p) ||
+             extends_other_name(phones, p, other)))
             last = p;
     return last;
+}
+
+void prefix_of_site(const struct site_phones *phones, char site[SITE_PREFIX_SIZE])
+{
+    const struct site_phone *last = last_caller(phones, "");
+
+    if (last != NULL && last->has_terms)
+        memcpy(site, last->site, SITE_PREFIX_SIZE);
+    else if (last == NULL || !extends_other_name(phones, last, site))
+        *site = '\0';
 }
 
 static const struct site_phone *first_to_rename(const struct site_phones *phones,
@@ -71,6 +98,26 @@ static const struct site_phone *find_number(const struct site_phones *former,
     return found;
 }
 
+static bool is_named_caller_without_terms(const struct site_phone *phone,
+                                          const char *prefix)
+{
+    const struct slice local =
+        slice_from((struct slice){phone->name.bytes, phone->name.len}, strlen(prefix));
+
+    return !phone->has_terms && slice_span(local, SLICE_DIGITS) < local.len;
+}
+
+static const struct site_phone *find_undecided(const struct site_phones *phones,
+                                               const char *prefix)
+{
+    for (const struct site_phone *p = phones->table; p != NULL && phones->keep == NULL;
+         p = p->hh.next)
+        if (p->exists && !site_phones_is_phone(phones, prefix, p) &&
+            !key_is_phone(p->name.bytes, p->name.len, phones->country))
+            return p;
+    return NULL;
+}
+
 static struct prefix_finding finding_if(enum prefix_problem problem,
                                         const struct site_phone *phone)
 {
@@ -80,19 +127,23 @@ static struct prefix_finding finding_if(enum prefix_problem problem,
 struct prefix_finding prefix_check(const struct site_phones *former,
                                    const struct site_phones *later, const char *prefix)
 {
-    const struct site_phone *last =
-                                later != NULL ? prefix_last_caller(later, prefix) : NULL,
-                            *split;
+    const struct site_phone *last = later != NULL ? last_caller(later, prefix) : NULL,
+                            *found;
+    char site[SITE_PREFIX_SIZE];
 
-    last = last != NULL ? last : prefix_last_caller(former, prefix);
-    if (*prefix == '\0')
-        return finding_if(PREFIX_MISSING,
-                          last != NULL ? first_to_rename(former, last->site) : NULL);
+    if (*prefix == '\0') {
+        prefix_of_site(former, site);
+        return finding_if(PREFIX_MISSING, first_to_rename(former, site));
+    }
+    last = last != NULL ? last : last_caller(former, prefix);
     if (last == NULL)
-        return finding_if(PREFIX_UNTESTED, first_to_rename(former, prefix));
+        return (struct prefix_finding){PREFIX_UNTESTED, NULL};
     if (!site_phones_has_prefix(last, prefix))
         return finding_if(PREFIX_LAST_CALL, last);
-    split = find_split_stay(former, later, prefix);
-    return split != NULL ? finding_if(PREFIX_CHECK_OUT, split)
-                         : finding_if(PREFIX_NUMBER, find_number(former, later, prefix));
+    if ((found = find_split_stay(former, later, prefix)) != NULL)
+        return finding_if(PREFIX_CHECK_OUT, found);
+    if (is_named_caller_without_terms(last, prefix) &&
+        (found = find_undecided(former, prefix)) != NULL)
+        return finding_if(PREFIX_UNDECIDED, found);
+    return finding_if(PREFIX_NUMBER, find_number(former, later, prefix));
 }

@@ -7,7 +7,7 @@
 enum prefix_problem {
     PREFIX_OK,
     PREFIX_MISSING, /* The PBX has one, but the merge has none, and an earlier phone lacks it. */
-    PREFIX_UNTESTED, /* There are phones to rename, and the log has no call. */
+    PREFIX_UNTESTED, /* The log has no call of a phone. */
     PREFIX_LAST_CALL, /* The last call lacked it, so the next would be billed to the other site. */
     /* A phone was checked out while it had calls under both names. That check-out billed one name,
      * but would end the stay of both. */
@@ -15,16 +15,18 @@ enum prefix_problem {
     /* A name is a phone number, which is stored in its international form. The dialplan puts the
      * prefix before the PBX's own spelling, which may differ. */
     PREFIX_NUMBER,
+    /* The site counts named phones without the rules, so any other name may be a phone or not. */
+    PREFIX_UNDECIDED,
 };
 
 struct prefix_finding {
     enum prefix_problem problem;
-    const struct site_phone *phone; /* an example; NULL with PREFIX_OK */
+    const struct site_phone *phone; /* an example, or NULL */
 };
 
-/* Returns the phone that has made the last call, or NULL. */
-const struct site_phone *prefix_last_caller(const struct site_phones *phones,
-                                            const char *prefix);
+/* Gets TALLY_SITE at the last call, or "". Only the outbound rules store it. Without them, it is what
+ * distinguishes the last caller's name from that of another phone, as with b-201 and 201. */
+void prefix_of_site(const struct site_phones *phones, char site[SITE_PREFIX_SIZE]);
 /* `prefix` is that of the merge, or "". `later` has the events that the machine has logged since
  * it joined, or is NULL before that. */
 struct prefix_finding prefix_check(const struct site_phones *former,

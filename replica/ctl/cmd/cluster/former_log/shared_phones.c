@@ -71,7 +71,7 @@ enum ctl_exit shared_phones_find(struct ctl *ctl, const struct merge_rename *for
 {
     const struct site_phones *phones = &former->phones;
     struct search s = {.ctl = ctl, .own = later, .others.country = phones->country};
-    bool ok = phones->numbers + phones->names == 0 || read_cluster(&s);
+    bool ok = phones->count == 0 || read_cluster(&s);
 
     *count = 0;
     for (const struct site_phone *p = phones->table; ok && p != NULL; p = p->hh.next) {

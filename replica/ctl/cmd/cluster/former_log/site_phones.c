@@ -80,16 +80,14 @@ void site_phones_clear(struct site_phones *phones)
 
 static void mark_existing(struct site_phones *phones, struct site_phone *phone)
 {
-    if (!phone->exists)
-        ++*(is_number(phone->name) ? &phones->numbers : &phones->names);
+    phones->count += !phone->exists;
     phone->exists = true;
 }
 
 static void read_terms(struct site_phones *phones, struct site_phone *phone,
                        struct msg_text value)
 {
-    phones->with_terms += !phone->has_terms;
-    phone->has_terms = true;
+    phones->has_terms = phone->has_terms = true;
     memcpy(phone->site, phone_terms_parse(value).site, sizeof phone->site);
 }
 
@@ -124,6 +122,16 @@ bool site_phones_is_rule_quota(struct msg_text name)
     return false;
 }
 
+static bool counts_by_phone(const struct site_phones *phones, struct msg_text quota)
+{
+    char name[NAME_MAX_BYTES + 1];
+
+    if (site_phones_is_rule_quota(quota))
+        return true;
+    snprintf(name, sizeof name, "%.*s", quota.len, quota.bytes);
+    return json_object_get(phones->own_quotas, name) != NULL;
+}
+
 static bool is_fraud_cap(const struct event *event)
 {
     return slice_equals((struct slice){event->name.bytes, event->name.len},
@@ -143,7 +151,7 @@ bool site_phones_add_event(void *arg, const struct event *event)
     struct site_phones *phones = arg;
     const bool is_note = event->kind == EVENT_NOTE,
                is_billed = carried_event_applies(event) &&
-                           (is_note || site_phones_is_rule_quota(event->name)),
+                           (is_note || counts_by_phone(phones, event->name)),
                is_terms = is_note && event->change == EVENT_REMEMBER &&
                           phone_note_named(event->name.bytes, event->name.len) ==
                               PHONE_NOTE_TERMS;
@@ -218,22 +226,46 @@ bool site_phones_has_prefix(const struct site_phone *phone, const char *prefix)
            slice_starts_with((struct slice){phone->name.bytes, phone->name.len}, prefix);
 }
 
+bool site_phones_next_kept(struct slice *list, struct msg_text *key)
+{
+    const size_t len = slice_find(*list, ",");
+    const struct slice item = slice_trim((struct slice){list->at, len});
+
+    if (list->len == 0)
+        return false;
+    *key = (struct msg_text){item.at, (uint8_t)item.len};
+    *list = slice_from(*list, len + (len < list->len));
+    return true;
+}
+
+static bool is_kept(const struct site_phones *phones, const struct site_phone *phone)
+{
+    struct slice list = {phones->keep, phones->keep != NULL ? strlen(phones->keep) : 0};
+    struct msg_text key;
+
+    while (site_phones_next_kept(&list, &key))
+        if (site_phones_find(phones, key) == phone)
+            return true;
+    return false;
+}
+
 bool site_phones_is_phone(const struct site_phones *phones, const char *prefix,
                           const struct site_phone *phone)
 {
+    if (is_kept(phones, phone))
+        return false;
     if (phone->is_declared || site_phones_has_prefix(phone, prefix) ||
         site_phones_find_prefixed(phones, prefix, phone->name) != NULL)
         return true;
-    if (key_is_phone(phone->name.bytes, phone->name.len, phones->country))
-        return false;
-    return is_number(phone->name) ||
-           (phones->with_terms == 0 && phones->names > phones->numbers);
+    return !key_is_phone(phone->name.bytes, phone->name.len, phones->country) &&
+           (phones->keep != NULL || is_number(phone->name));
 }
 
 bool site_phones_is_other_key(const struct site_phones *phones, const char *prefix,
                               const struct site_phone *phone)
 {
-    return *prefix != '\0' && !site_phones_is_phone(phones, prefix, phone);
+    return !site_phones_is_phone(phones, prefix, phone) &&
+           (*prefix != '\0' || (phones->has_terms && phone->last_call != 0));
 }
 
 struct msg_text site_phones_rename(const struct site_phones *phones, const char *prefix,

@@ -17,21 +17,24 @@ struct site_phone {
     char site[SITE_PREFIX_SIZE]; /* TALLY_SITE at its latest call, or "" */
     bool exists;                 /* If not, only outdated terms name it. */
     bool has_bill, has_terms;
-    bool
-        is_declared; /* The outbound rules or the front desk have treated it as a phone. */
-    unsigned notes;  /* a bit for each enum phone_note that is stored */
+    /* The outbound rules or the front desk have treated it as a phone. */
+    bool is_declared;
+    unsigned notes; /* a bit for each enum phone_note that is stored */
     /* Events are numbered from 1 in the order of the log. These are 0 if there was none. */
     uint64_t first_count, last_call, last_check_out;
     char bytes[]; /* the normalized name, and then `name` */
 };
 
-/* Zero-initialize it, and set `country`. */
+/* Zero-initialize it, and set the first three members, which it does not own. */
 struct site_phones {
     unsigned country;
+    const char *keep; /* the keys of --keep, or NULL */
+    /* Optional: the set of the site's own quotas in which a call has had the merge's prefix. */
+    const json_t *own_quotas;
     struct site_phone *table; /* in the order in which they were found */
     uint64_t events;
-    size_t with_terms, numbers,
-        names; /* how many phones have terms, only digits, or other names */
+    size_t count;   /* of those that exist */
+    bool has_terms; /* The site uses the outbound rules. */
     bool out_of_memory;
 };
 
@@ -60,14 +63,18 @@ const struct site_phone *site_phones_find_prefixed(const struct site_phones *pho
 
 /* Returns false if the prefix is "". */
 bool site_phones_has_prefix(const struct site_phone *phone, const char *prefix);
-/* The rules' quotas can have other keys too, such as that of a shared credit, and the dialplan does
- * not prefix those. Returns true if the key is declared, has the prefix or also exists with it, or is an
- * extension number. At a site that has no terms and mostly names, all keys are phones. */
+/* Quotas that count by phone can have other keys too, such as that of a shared credit, and the
+ * dialplan does not prefix those. The log does not say which they are. With --keep, they are those
+ * that it names. Otherwise a key is a phone if it is declared, is an extension number, or also exists
+ * with the prefix. A full phone number is a caller's, unless it is declared or exists with the prefix. */
 bool site_phones_is_phone(const struct site_phones *phones, const char *prefix,
                           const struct site_phone *phone);
-/* Returns true if the merge has a prefix, and the key is no phone by that rule. */
+/* Returns true if the key does not refuse a merge when both sides have it. Without a prefix, that
+ * takes a call that the site's outbound rules have not seen. */
 bool site_phones_is_other_key(const struct site_phones *phones, const char *prefix,
                               const struct site_phone *phone);
+/* Takes the next item off a list such as `keep`. Returns false at its end. */
+bool site_phones_next_kept(struct slice *list, struct msg_text *key);
 /* Returns the name under which a merge carries this key, which may be in `buffer`. A phone that has
  * called with a prefix keeps its name. */
 struct msg_text site_phones_rename(const struct site_phones *phones, const char *prefix,

@@ -6,11 +6,13 @@
 
 Test(join_marker, only_a_marker_without_options_is_short_enough_for_0_8_0)
 {
-    static const struct join_marker markers[] = {{"", {"", 0}},
-                                                 {"hits", {"", 0}},
-                                                 {"", {"b-", 0}},
-                                                 {"", {"", 1}},
-                                                 {"hits", {"b-", 1798800000000}}};
+    static const struct join_marker markers[] = {
+        {.last_counter = ""},
+        {.last_counter = "hits"},
+        {.options.prefix = "b-"},
+        {.options.archive_since_ms = 1},
+        {.options = {.prefix = "b-", .has_keep = true}},
+        {"hits", {"b-", true, "office, night desk", 1798800000000}}};
 
     for (size_t i = 0; i < sizeof markers / sizeof *markers; i++) {
         char text[JOIN_MARKER_TEXT_SIZE];
@@ -23,6 +25,8 @@ Test(join_marker, only_a_marker_without_options_is_short_enough_for_0_8_0)
         cr_assert(join_marker_parse(text, len, &parsed), "%s", text);
         cr_expect_str_eq(parsed.last_counter, markers[i].last_counter);
         cr_expect_str_eq(parsed.options.prefix, markers[i].options.prefix);
+        cr_expect_eq(parsed.options.has_keep, markers[i].options.has_keep);
+        cr_expect_str_eq(parsed.options.keep, markers[i].options.keep);
         cr_expect_eq(parsed.options.archive_since_ms,
                      markers[i].options.archive_since_ms);
     }
