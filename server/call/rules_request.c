@@ -76,9 +76,11 @@ static void parse_site(struct rules_request *r, const struct agi_env *env)
 {
     r->query.site = find_argument(env, "site=");
     if (r->query.site.len > 0 && !site_prefix_parse(r->query.site, r->site))
-        warning_report(WARNING_IGNORED, SITE_PREFIX_SETTING, strlen(SITE_PREFIX_SETTING),
-                       "this setting in Asterisk's dialplan is invalid: write %s",
-                       SITE_PREFIX_EXPECTED);
+        warning_report(
+            WARNING_AMBIGUOUS, SITE_PREFIX_SETTING, strlen(SITE_PREFIX_SETTING),
+            "this setting in Asterisk's dialplan is invalid, but the phones are counted "
+            "under it, without their earlier credit and locks: write %s",
+            SITE_PREFIX_EXPECTED);
     /* All sites share the terms of calls without a phone. */
     if (slice_equals(r->query.phone, PHONE_NONE))
         r->site[0] = '\0';
