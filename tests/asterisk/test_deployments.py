@@ -19,7 +19,7 @@ from support.asterisk.lan_pbxs import PHONES_HOST, LanTest, path_of
 from support.asterisk.metered_office import number_on, reported
 from support.asterisk.one_asterisk import install_tally_agi
 from support.asterisk.pbx import Manager, read, write
-from support.asterisk.softphones import OK, UNAVAILABLE
+from support.asterisk.softphones import BUSY, OK, UNAVAILABLE
 from support.documents import text_of
 from support.harness import BIN, alive, die_with_parent, eventually, run
 from support.limit_callers import in_use
@@ -232,6 +232,7 @@ request_route {{
     record_route();
     if (ds_is_from_list("1")) {{
         route(TO_PHONE);
+        t_on_reply("REPLY");
 {locations}
     }} else if ($fU == "gateway") {{
         ds_select_dst("1", "4");
@@ -244,6 +245,9 @@ request_route {{
         consume_credentials();
     }}
     t_relay();
+}}
+onreply_route[REPLY] {{
+    route(ON_REPLY);
 }}
 """
     SETTINGS = "\n".join(re.search(r"give the endpoint `(.*?)` and `(.*?)`", text_of(PAGE)).groups())
@@ -322,6 +326,13 @@ include => proxy-users
         call.transfer(number := number_on("00"))
         return number
 
+    def transfer_outside(self, first, user):
+        """Makes an attended transfer, after which Asterisk ends the user's second call and keeps the carrier's."""
+        second, at_carrier = self.talk(user, payer=user)
+        first.transfer(second.number, second)
+        eventually(lambda: time.sleep(0.05) or second.ended, 20, "the transfer succeeds")
+        self.assertIsNone(at_carrier.ended)
+
     def prompts(self):
         return sum(pbx.log().count("Playing 'pbx-transfer") for pbx in self.pbxs)
 
@@ -355,9 +366,7 @@ include => proxy-users
                 self.assertLedger()
             with self.subTest("attended transfer"):
                 first = self.gets_outside_call(user, 1 - pbx)
-                second, at_carrier = self.talk(user, payer=user)
-                first.transfer(second.number, second)
-                self.assertEqual((first.transferred, at_carrier.ended), (True, None))
+                self.transfer_outside(first, user)
                 self.assertLedger()
             with self.subTest("forward"):
                 number = self.forward(user)
@@ -396,6 +405,13 @@ include => proxy-users
                 call.press((number := number_on("00")) + "#")
                 self.answered(number, user)
                 self.assertLedger()
+
+    def test_an_unanswered_call_from_the_other_asterisk_does_not_break_an_attended_transfer(self):
+        first = self.gets_outside_call("201", 0)
+        self.phones["201"].respond = lambda _: BUSY
+        self.assertNotEqual(self.call_in("201", 1).result(), OK)
+        self.transfer_outside(first, "201")
+        self.assertLedger()
 
     def test_a_fraud_lock_refuses_its_user_and_no_other(self):
         for _ in range(6):
