@@ -64,7 +64,7 @@ test_packages="$quick_packages git $release_libraries $redis_libraries $php_libr
     $package_packages lintian"
 # These are unpacked instead of installed. tests/support/harness.py puts them on PATH.
 test_servers="apache2-bin etcd-server nginx prometheus redis-tools $php systemd-container sip-tester haproxy
-    keepalived kamailio"
+    keepalived kamailio ${php%-cli}-common ${php%-cli}-curl ${php%-cli}-xml php-codesniffer"
 
 # Containers with their network and DNS, a machine of another architecture, and the portable RPM.
 long_packages="podman podman-compose netavark aardvark-dns iptables runc qemu-system-arm cpio rpm rpmlint"
