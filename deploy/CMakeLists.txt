@@ -16,6 +16,8 @@ install(DIRECTORY examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT manual 
 file(GLOB include_files CONFIGURE_DEPENDS asterisk/extensions_tally*.conf)
 install(FILES ${include_files} ports.sh tally.conf DESTINATION ${CMAKE_INSTALL_DATADIR}/tally)
 install(PROGRAMS configure.sh restart_instances.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/tally)
+install(DIRECTORY freepbx DESTINATION ${CMAKE_INSTALL_DATADIR}/tally PATTERN setup.sh EXCLUDE PATTERN module.sh EXCLUDE)
+install(PROGRAMS freepbx/setup.sh freepbx/module.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/tally/freepbx)
 
 # The portable build names its loader and libraries in the programs themselves. Unlike a wrapper script, this leaves
 # /proc/self/exe and the environment alone. DT_RPATH, unlike DT_RUNPATH, also applies to the libraries' dependencies.

@@ -140,6 +140,7 @@ elif url=$(url_of_node) && [ -n "$url" ]; then
     ! has_freepbx || dialplan=extensions_custom.conf
     echo "To call Tally at $url as \${TALLY}, add this line to the end of Asterisk's $dialplan:"
     echo "    #tryinclude $include"
+    ! has_freepbx || echo "Or install Tally's FreePBX module, which does that too: $share/freepbx/setup.sh COUNTRY-CODE"
 else
     echo "$include was not created, because $conf has no TCP address to listen on."
 fi

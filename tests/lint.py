@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs clang-tidy, shellcheck, flake8 and ESLint on code added since the baseline commit OLD.
+"""Runs clang-tidy, shellcheck, flake8, ESLint and phpcs on code added since the baseline commit OLD.
 
   lint.py FOLDER
 
@@ -9,6 +9,7 @@ If TALLY_LINT_SINCE names a commit, only files that have changed since then are 
 Exit code: 0 no findings, 1 findings (one per line), 2 git cannot determine which code is new."""
 
 import functools
+import glob
 import json
 import os
 import re
@@ -30,9 +31,9 @@ GCC_OPTIONS = "--extra-arg=-Wno-unknown-warning-option"
 # Extra clang-tidy arguments per file. The example component needs a stand-in for COMPONENT_NAMES, which exists only
 # after tests/component/add.sh has added it to the table of components.
 MORE = {"tests/component/example_component.c": ["--extra-arg=-DCOMPONENT_NAMES=COMPONENT_END"]}
-KINDS = (".c", ".h", ".sh", ".py", ".js")
+KINDS = (".c", ".h", ".sh", ".py", ".js", ".php")
 # A change to one of these can cause findings in any file.
-SETTINGS = {".clang-tidy", "tests/eslint.json"}
+SETTINGS = {".clang-tidy", "tests/eslint.json", "tests/phpcs.xml"}
 FINDING = re.compile(r"(?P<file>[^:\s][^:]*):(?P<line>\d+):")
 
 
@@ -118,8 +119,8 @@ def run(*command: str) -> str:
         done = subprocess.run(command, cwd=ROOT, env=env, capture_output=True, text=True, check=False)
     except FileNotFoundError:
         raise SystemExit(f"{command[0]} is not installed: run sh deploy/setup.sh --tests") from None
-    # Status 1 means findings. Without any, the linter itself has failed, as when Python cannot import flake8.
-    if done.returncode not in (0, 1) or (done.returncode == 1 and not placed(done.stdout)):
+    # Status 1 means findings, as does phpcs's 2. Without any, the linter has failed, as when Python lacks flake8.
+    if done.returncode not in (0, 1, 2) or (done.returncode != 0 and not placed(done.stdout)):
         raise SystemExit(f"{' '.join(command)}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
     return done.stdout
 
@@ -133,7 +134,16 @@ def write_compile_commands(build: str, directory: str) -> None:
         json.dump(plain + [entry for entry in commands if entry["file"] not in files], file)
 
 
-def findings(names: list[str], folder: str, pool: ThreadPoolExecutor) -> str:
+def phpcs(build: str) -> list[str]:
+    """Returns the command for the PHP and the phpcs that deploy/setup.sh has unpacked."""
+    build = os.path.abspath(build)
+    extensions = [f"-dextension={path}" for name in ("ctype", "tokenizer", "xml", "simplexml", "xmlwriter")
+                  for path in glob.glob(f"{build}/php*/usr/lib/php/*/{name}.so")]
+    return [f"{build}/php-cli/usr/bin/php", "-n", *extensions, f"-dinclude_path={build}/php-codesniffer/usr/share/php",
+            f"{build}/php-codesniffer/usr/bin/phpcs", "--standard=tests/phpcs.xml", "--report=emacs"]
+
+
+def findings(names: list[str], build: str, folder: str, pool: ThreadPoolExecutor) -> str:
     """Returns the combined output of all linters for these files. Runs one clang-tidy process per file, in parallel."""
     of_kind: dict[str, list[str]] = {}
     for name in names:
@@ -144,6 +154,8 @@ def findings(names: list[str], folder: str, pool: ThreadPoolExecutor) -> str:
         lambda name: run("clang-tidy", "--quiet", GCC_OPTIONS, *LESS, *MORE.get(name, ()), "-p", folder, name), units))
     if of_kind.get(".js"):
         said += run("eslint", "--no-eslintrc", "--config=tests/eslint.json", "--format=unix", *of_kind[".js"])
+    if of_kind.get(".php"):
+        said += run(*phpcs(build), *of_kind[".php"])
     if of_kind.get(".sh"):
         said += run("shellcheck", "--external-sources", "--format=gcc", *of_kind[".sh"])
     if of_kind.get(".py"):
@@ -167,7 +179,7 @@ def main() -> int:
             names = new_files()
             if since := os.environ.get("TALLY_LINT_SINCE"):
                 names = changed_since(since, names)
-            found = placed(findings(names, database, pool))
+            found = placed(findings(names, sys.argv[1], database, pool))
             # Run git blame only on files with findings: on all files it takes almost as long as the linters.
             named = sorted({name for name, _, _ in found} & set(names))
             new = dict(zip(named, pool.map(new_lines, named)))

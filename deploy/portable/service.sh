@@ -2,7 +2,8 @@
 # Manages the services of the portable build, for install.sh and the RPM. Each command is safe to run again.
 #
 #   service.sh setup      on a first installation: create the user and enable tally.service
-#   service.sh restart    once /opt/tally/current leads to this build: create tally.conf if missing, and restart the nodes
+#   service.sh restart    once /opt/tally/current leads to this build: create tally.conf if missing, update FreePBX's
+#                         module, and restart the nodes
 #   service.sh disable    before the files are removed: stop and disable all nodes
 #   service.sh hand-over UNIT    as ExecStop= of a node: if the unit is restarting, let its workers keep their calls
 set -eu
@@ -46,6 +47,7 @@ setup)
 restart)
     # Purging the Debian package deletes this file even if the portable build has replaced the package.
     "$share/configure.sh" --create
+    "$share/freepbx/setup.sh" --refresh || :
     booted || exit 0
     status=0
     "$share/restart_instances.sh" systemctl || status=1

@@ -14,12 +14,14 @@ class Users(ApiTest):
         self.start(token("pbx", read="*", write="*", history="*", correct="*"))
 
     def ask_as(self, user, code, *args, **options):
-        return self.ask(code, *args, secret="secret-of-pbx", headers={"Tally-User": user} if user else {}, **options).json
+        headers = {"Tally-User": user} if user else {}
+        return self.ask(code, *args, secret="secret-of-pbx", headers=headers, **options).json
 
     def test_locks_allowances_corrections_check_outs_and_the_journal_name_the_user(self):
         self.ask_as("anna", 200, "PUT", "/v1/phone/lock?phone=201&force=true")
         self.ask_as("ben", 200, "PUT", "/v1/phone/allowances/minutes?phone=201&max=5&force=true")
-        self.ask_as("cleo", 200, "POST", "/v1/corrections/prepaid?of=201&by=-9&per=none&force=true&reason=paid", key="1")
+        self.ask_as("cleo", 200, "POST", "/v1/corrections/prepaid?of=201&by=-9&per=none&force=true&reason=paid",
+                    key="1")
         phone = self.ask_as("anna", 200, "GET", "/v1/phone?phone=201")
         self.assertEqual([phone["manual_lock"]["by"], phone["allowances"][0]["by"]], ["pbx/anna", "pbx/ben"])
         self.ask_as("dora", 200, "POST", "/v1/phone/check-out?phone=201", key="2")

@@ -1,0 +1,130 @@
+<?php
+
+declare(strict_types=1);
+
+namespace FreePBX\modules;
+
+require_once __DIR__ . '/autoload.php';
+
+/**
+ * The hooks that FreePBX calls. The module stores settings and adds hooks to the dialplan. Tally's include files and
+ * its node decide every call, and `tallyctl doctor` judges the settings.
+ */
+class Tally extends \FreePBX_Helpers implements \BMO
+{
+    /** @var object FreePBX expects this property to be public and untyped. */
+    public $FreePBX;
+    private ?Tally\Pbx $pbx = null;
+    private ?Tally\BulkHandler $bulk = null;
+
+    public function __construct(?object $freepbx = null)
+    {
+        $this->FreePBX = $freepbx;
+    }
+
+    public function pbx(): Tally\Pbx
+    {
+        return $this->pbx ??= new Tally\Pbx($this->FreePBX, $this);
+    }
+
+    public function install(): void
+    {
+        $this->FreePBX->Job->addClass('tally', 'doctor', Tally\Job::class, '*/15 * * * *');
+    }
+
+    public function uninstall(): void
+    {
+        foreach ($this->pbx()->destinations->bypassAll() as $user) {
+            out('Warning: ' . Tally\Html::text($user) . ' still leads to a destination of Tally. Choose another.');
+        }
+        (new Tally\Dashboard($this->pbx()))->clear();
+    }
+
+    /** Runs after the modules whose contexts it changes. */
+    public static function myDialplanHooks(): int
+    {
+        return 900;
+    }
+
+    public function doDialplanHook(object &$dialplan): void
+    {
+        $this->pbx()->attempt('write the dialplan', fn () => (new Tally\Dialplan($this->pbx(), $dialplan))->write());
+    }
+
+    public function updateDashboard(): void
+    {
+        $this->pbx()->attempt('check the setup', fn () => (new Tally\Dashboard($this->pbx()))->update());
+    }
+
+    /** @return string[] */
+    public static function myConfigPageInits(): array
+    {
+        return ['extensions', 'users', 'trunks', 'routing'];
+    }
+
+    public function doConfigPageInit(string $page): void
+    {
+        // These pages are visited before a new trunk or route can take the ID of a deleted one.
+        if (in_array($page, ['tally', 'trunks', 'routing'], true)) {
+            $this->pbx()->attempt('check the trunks and routes', fn () => $this->pbx()->forgetDeleted());
+        }
+        if ($page === 'trunks') {
+            $this->pbx()->attempt('save the limit', fn () => (new Tally\TrunkPage($this->pbx()))->save());
+        } elseif ($page === 'extensions' || $page === 'users') {
+            // FreePBX saves the extension at the position 5, and redirects after the last position.
+            $GLOBALS['currentcomponent']->addprocessfunc('tally_save_extension', 9);
+        }
+    }
+
+    /** @return string[] */
+    public static function myGuiHooks(): array
+    {
+        return ['core'];
+    }
+
+    public function doGuiHook(object &$page): void
+    {
+        $display = Tally\Request::text('display');
+        if ($display === 'extensions' || $display === 'users') {
+            $this->pbx()->attempt('show its tab', fn () => (new Tally\ExtensionPage($this->pbx()))->addTab($page));
+        }
+        if (in_array($display, ['extensions', 'users', 'trunks'], true)) {
+            echo Tally\Messages::take();
+        }
+    }
+
+    /** FreePBX saves an extension by deleting and adding it. Credit, locks and bills stay in the node. */
+    public function onDeleteUser(?string $extension, ?bool $isEdit = false): void
+    {
+        if (!$isEdit) {
+            $this->pbx()->attempt('forget the extension', fn () => $this->pbx()->settings->forget("$extension"));
+        }
+    }
+
+    public function bulkHeaders(string $type): array
+    {
+        return Tally\BulkHandler::headers($type);
+    }
+
+    /** @param string|array $type An array has the type in `moduletype`, beside other modules' options. */
+    public function bulkExport($type): array
+    {
+        return $this->bulk()->export(is_array($type) ? $type['moduletype'] : $type);
+    }
+
+    public function bulkPrepare(string $type): array
+    {
+        $this->pbx()->attempt('check the trunks', fn () => $this->bulk()->prepare($type));
+        return ['status' => true];
+    }
+
+    public function bulkImport(string $type, array $rows): array
+    {
+        return $this->bulk()->import($type, $rows);
+    }
+
+    private function bulk(): Tally\BulkHandler
+    {
+        return $this->bulk ??= new Tally\BulkHandler($this->pbx());
+    }
+}

@@ -1,0 +1,181 @@
+<?php
+
+declare(strict_types=1);
+
+namespace FreePBX\modules\Tally;
+
+/** The tab Tally of an extension's page. Prepaid is a global, but the lock and the minutes are stored in the node. */
+class ExtensionPage
+{
+    private const YES_NO = [['value' => 'yes', 'text' => 'Yes'], ['value' => 'no', 'text' => 'No']];
+
+    private Pbx $pbx;
+    private array $globals;
+
+    public function __construct(Pbx $pbx)
+    {
+        $this->pbx = $pbx;
+        $this->globals = $pbx->configuredGlobals() + $pbx->settings->globals();
+    }
+
+    /** @param object $page FreePBX's `component`. */
+    public function addTab(object $page): void
+    {
+        $extension = Request::text('extdisplay');
+        if ($extension === '' && Request::text('tech_hardware') === '' && Request::text('view') !== 'add') {
+            return;
+        }
+        $shown = ['prepaid' => self::isPrepaid($this->globals, $extension) ? 'yes' : 'no', 'minutes' => '',
+                  'locks' => []];
+        $isDown = false;
+        $notesHtml = '';
+        try {
+            if ($extension !== '') {
+                $phone = $this->phone($extension);
+                $shown = ['minutes' => $phone->minutes(), 'locks' => $phone->locks()] + $shown;
+                $notesHtml = self::describe($phone);
+            }
+        } catch (Failure $failure) {
+            $isDown = true;
+            $notesHtml = Html::alert('danger', "The lock and the minutes are unknown. {$failure->getMessage()}");
+        }
+        foreach ($this->notInForce($extension, $shown) as $reason) {
+            $notesHtml .= Html::alert('warning', $reason);
+        }
+        $page->addTabTranslation('tally', 'Tally');
+        foreach ([new \gui_label('tally_notes', $notesHtml), ...$this->fields($shown, $isDown)] as $element) {
+            $page->addguielem('Tally', $element, 5, null, 'tally');
+        }
+    }
+
+    /** @return object[] */
+    private function fields(array $shown, bool $isDown): array
+    {
+        $isManual = isset($this->pbx->manualSetup()->globals['PREPAID']);
+        $prepaidHelp = 'Outside calls need credit, which you add in the console. This takes effect with Apply Config.';
+        $help = 'A number, or unlimited. If it is empty, the default of Applications > Tally applies. This takes '
+            . 'effect at once.';
+        $lockHelp = 'Only internal and emergency calls connect. This takes effect at once. Before you lift a toll '
+            . 'fraud lock, change the SIP password and check the forwards.';
+        return [
+            self::yesOrNo('tally_prepaid', $shown['prepaid'], 'Prepaid', $prepaidHelp, $isManual),
+            new \gui_textbox('tally_minutes', $shown['minutes'], 'Minutes a Month', $help, '', '', true, 0, $isDown),
+            self::yesOrNo('tally_locked', $shown['locks'] ? 'yes' : 'no', 'Locked', $lockHelp, $isDown),
+            new \gui_hidden('tally_shown', bin2hex(json_encode($shown + ['is_down' => $isDown])))];
+    }
+
+    private static function yesOrNo(string $name, string $value, string $label, string $help, bool $isDisabled): object
+    {
+        return new \gui_radio($name, self::YES_NO, $value, $label, $help, $isDisabled, '', '', false);
+    }
+
+    /** Sends only what the user has changed, so that an open form does not undo a newer lock or allowance. */
+    public function save(): void
+    {
+        $action = Request::postedAction();
+        if (!in_array($action, ['add', 'edit'], true) || Request::text('tally_shown') === '') {
+            return;
+        }
+        $shown = json_decode(hex2bin(Request::text('tally_shown')), true);
+        $extension = Request::text($action === 'add' ? 'extension' : 'extdisplay');
+        $phone = $this->phone($extension);
+        $prepaid = Request::text('tally_prepaid');
+        if ($prepaid !== '' && $prepaid !== $shown['prepaid']) {
+            $this->pbx->attempt(
+                'save Prepaid',
+                fn () => $this->pbx->settings->setPrepaid($extension, $prepaid === 'yes')
+            );
+        }
+        if ($shown['is_down']) {
+            return;
+        }
+        if ($action === 'add') {
+            $this->pbx->attempt(
+                "check what an earlier extension $extension has left",
+                fn () => self::warnOfLeftovers($phone)
+            );
+        }
+        if (Request::text('tally_locked') === 'yes' && !$shown['locks']) {
+            $this->pbx->attempt("lock $phone->name", fn () => $phone->lock());
+        } elseif (Request::text('tally_locked') === 'no') {
+            $this->pbx->attempt("unlock $phone->name", fn () => $phone->unlock($shown['locks']));
+        }
+        if (Request::text('tally_minutes') !== $shown['minutes']) {
+            $this->pbx->attempt(
+                "set the minutes of $phone->name",
+                fn () => $phone->setMinutes(Request::text('tally_minutes'))
+            );
+        }
+    }
+
+    public static function isPrepaid(array $globals, string $extension): bool
+    {
+        $names = [$extension, ($globals['SITE'] ?? '') . $extension];
+        return (bool) array_intersect(
+            Settings::entries(strtolower($globals['PREPAID'] ?? '')),
+            array_map('strtolower', $names)
+        );
+    }
+
+    private function phone(string $extension): Phone
+    {
+        return new Phone($this->pbx->node, $this->globals['SITE'], $extension);
+    }
+
+    private static function describe(Phone $phone): string
+    {
+        $html = Html::tag('p', [], Html::text("$phone->name: {$phone->state()['summary']}"));
+        if ($phone->describe()) {
+            $html .= Html::alert('info', 'Tally stores ' . implode(', and ', $phone->describe())
+                . " for $phone->name. That stays if the extension is deleted, so it may be an earlier extension's.");
+        }
+        return $html;
+    }
+
+    private static function warnOfLeftovers(Phone $phone): void
+    {
+        if ($phone->describe()) {
+            Messages::add('warning', "An earlier extension $phone->name has left "
+                . implode(', and ', $phone->describe())
+                . '. The new one inherits that: see its tab Tally.');
+        }
+    }
+
+    /** @return string[] Why the settings do not apply to calls yet. */
+    private function notInForce(string $extension, array $shown): array
+    {
+        $manual = $this->pbx->manualSetup();
+        if (!$this->pbx->settings->isSubmitted() && !$manual->lines) {
+            return ['These settings are not in force until you submit Applications > Tally.'];
+        }
+        $reasons = [];
+        if (isset($manual->globals['PREPAID'])) {
+            $reasons[] = 'A file sets TALLY_PREPAID. To change Prepaid here, import it under Applications > Tally.';
+        } elseif (!$this->pbx->settings->isSubmitted()) {
+            $reasons[] = 'Prepaid is not in force until you import the manual setup under Applications > Tally.';
+        }
+        $loaded = $this->pbx->loadedGlobals();
+        if ($loaded === null) {
+            return [...$reasons, 'Asterisk does not respond, so these settings may not be in force.'];
+        }
+        $loaded += array_fill_keys(Settings::RULES, '');
+        if ($loaded['SITE'] !== $this->globals['SITE']) {
+            $reasons[] = "The lock and the minutes are not in force until Apply Config loads the site's new prefix.";
+        }
+        if ($extension !== '' && self::isPrepaid($loaded, $extension) !== ($shown['prepaid'] === 'yes')) {
+            $reasons[] = 'The change of Prepaid is not in force until you click Apply Config.';
+        }
+        $advice = 'Set one under Applications > Tally, and click Apply Config.';
+        if ("$loaded[BARRED]$loaded[MONTHLY_CALLS]$loaded[MONTHLY_MINUTES]$loaded[PREPAID]$loaded[FRAUD_CAP]" === '') {
+            $reasons[] = "A lock is not in force, because no rule is. $advice";
+        } elseif (isset($shown['locks']['fraud']) && $loaded['FRAUD_CAP'] === '') {
+            $reasons[] = "The toll fraud lock is not in force, because there is no fraud cap. $advice";
+        }
+        $counted = '/^((' . preg_quote($loaded['SITE'], '/') . ')?' . preg_quote($extension, '/')
+            . '=)?(\d+|unlimited)$/Di';
+        if (!preg_grep($counted, Settings::entries($loaded['MONTHLY_MINUTES']))) {
+            $reasons[] = "Minutes a Month is not in force, because it has no default, such as unlimited. $advice";
+        }
+        return $reasons;
+    }
+}

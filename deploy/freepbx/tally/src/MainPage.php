@@ -1,0 +1,67 @@
+<?php
+
+declare(strict_types=1);
+
+namespace FreePBX\modules\Tally;
+
+/** Applications > Tally: the findings, the rules or the offer to import them, and the destinations. */
+class MainPage
+{
+    private Pbx $pbx;
+    private RulesForm $rules;
+    private DestinationForm $destinations;
+
+    public function __construct(Pbx $pbx)
+    {
+        $this->pbx = $pbx;
+        $this->rules = new RulesForm($pbx);
+        $this->destinations = new DestinationForm($pbx);
+    }
+
+    /** Performs the request's action, and returns the page. */
+    public function respond(): string
+    {
+        $action = Request::postedAction();
+        try {
+            $this->perform($action);
+            $isRefused = false;
+        } catch (Failure $failure) {
+            Messages::add('danger', "Nothing was saved. {$failure->getMessage()}");
+            $isRefused = true;
+        }
+        if (Request::text('view') === 'destination' && ($action === '' || $isRefused)) {
+            $html = $this->destinations->render($isRefused && $action === 'destination');
+        } else {
+            $html = (new Dashboard($this->pbx))->render() . ($this->renderImport() ?: $this->rules->render())
+                . $this->destinations->renderList();
+        }
+        return '<div class="container-fluid"><h1>Tally</h1>' . Messages::take()
+            . "<div class=\"fpbx-container\"><div class=\"display full-border\">$html</div></div></div>";
+    }
+
+    private function perform(string $action): void
+    {
+        if ($action === 'rules') {
+            $this->rules->save();
+        } elseif ($action === 'import') {
+            (new Import($this->pbx))->run();
+            Messages::add('success', 'The settings are imported. Click Apply Config.');
+        } elseif ($action === 'destination') {
+            $this->destinations->save();
+        } elseif ($action === 'delete') {
+            $this->pbx->destinations->delete((int) Request::text('id'));
+        }
+    }
+
+    private function renderImport(): string
+    {
+        $lines = array_map(
+            fn (array $line) => "$line[path]:$line[number]: $line[text]",
+            $this->pbx->manualSetup()->lines
+        );
+        $explanation = 'These lines set Tally up by hand, and stay in force. Import moves their settings into this '
+            . 'page, and comments them out. Uninstalling the module then ends the rules.';
+        $html = Html::tag('p', [], $explanation) . Html::tag('pre', [], Html::text(implode("\n", $lines)));
+        return $lines ? '<h2>Manual setup</h2>' . Html::form('import', $html, 'Import') : '';
+    }
+}

@@ -1,0 +1,89 @@
+<?php
+
+declare(strict_types=1);
+
+namespace FreePBX\modules\Tally;
+
+/** A client of the HTTP API of this machine's node. */
+class Node
+{
+    /** Pages must say within five seconds that the node is down. */
+    public const TIMEOUT_SECONDS = 3;
+
+    /** @var ?array<string, string> The section [api] of tally.conf. */
+    private ?array $api = null;
+    /** After one request has had no response, the others fail at once. */
+    private ?Failure $outage = null;
+
+    /** Returns the body of a successful response. */
+    public function request(string $method, string $route, array $query = []): array
+    {
+        if ($this->outage) {
+            throw $this->outage;
+        }
+        $curl = $this->prepare($method, "/v1/$route?" . http_build_query($query, '', '&', PHP_QUERY_RFC3986));
+        curl_setopt($curl, CURLOPT_RETURNTRANSFER, true);
+        $body = curl_exec($curl);
+        if ($body === false) {
+            throw $this->outage = self::unreachable($method, curl_error($curl));
+        }
+        $result = json_decode($body, true);
+        $status = curl_getinfo($curl, CURLINFO_RESPONSE_CODE);
+        if ($status === 401 || $status === 429) {
+            throw $this->outage = self::revoked();
+        }
+        if ($status !== 200 || !is_array($result)) {
+            throw new Failure('The node responded: ' . ($result['detail'] ?? "HTTP status $status") . '.');
+        }
+        return $result;
+    }
+
+    public static function unreachable(string $method, string $cause): Failure
+    {
+        return new Failure("Tally's node does not respond ($cause). "
+            . ($method === 'GET' ? '' : 'The change may or may not have been saved. ')
+            . 'As root, run: tallyctl status');
+    }
+
+    public static function revoked(): Failure
+    {
+        return new Failure("The node does not accept the module's token. " . Installation::setupAdvice());
+    }
+
+    /**
+     * Returns a cURL handle for the request, with the module's token and the name of FreePBX's user.
+     *
+     * @param string[] $headers
+     * @return resource|\CurlHandle
+     */
+    public function prepare(string $method, string $target, array $headers = [])
+    {
+        $api = $this->api ??= self::readListener();
+        // The node may listen on all addresses.
+        $address = preg_replace(['/^0\.0\.0\.0:/', '/^\[::\]:/'], ['127.0.0.1:', '[::1]:'], $api['listen']);
+        $headers[] = 'Authorization: Bearer ' . Installation::secret();
+        if (Request::user() !== '') {
+            $headers[] = 'Tally-User: ' . preg_replace('/[^!-~]/', '_', Request::user());
+        }
+        $curl = curl_init(($api['cert'] === '' ? 'http' : 'https') . "://$address$target");
+        // Binding to the node's own address fails unless it is this machine's, so the token never crosses a network.
+        // The certificate therefore needs no check, and may be self-signed, renewed, or issued for a public name.
+        curl_setopt_array($curl, [
+            CURLOPT_INTERFACE => 'host!' . trim(substr($address, 0, strrpos($address, ':')), '[]'),
+            CURLOPT_SSL_VERIFYPEER => false, CURLOPT_SSL_VERIFYHOST => 0, CURLOPT_PROXY => '',
+            CURLOPT_CUSTOMREQUEST => $method, CURLOPT_HTTPHEADER => $headers, CURLOPT_PATH_AS_IS => true,
+            CURLOPT_CONNECTTIMEOUT => self::TIMEOUT_SECONDS, CURLOPT_TIMEOUT => self::TIMEOUT_SECONDS]);
+        return $curl;
+    }
+
+    /** The address is not stored, because `tallyctl token --lan` or the administrator may change it. */
+    private static function readListener(): array
+    {
+        $settings = Installation::tallyctl('config show', 1);
+        $api = array_column(array_filter($settings, fn (array $each) => $each['section'] === 'api'), 'value', 'name');
+        if (($api['listen'] ?? '') === '') {
+            throw new Failure("The node's HTTP API is off. " . Installation::setupAdvice());
+        }
+        return $api;
+    }
+}

@@ -1,0 +1,123 @@
+<?php
+
+declare(strict_types=1);
+
+namespace FreePBX\modules\Tally;
+
+/** What the pages and hooks share: FreePBX's trunks and routes, the module's stored data, and the node. */
+class Pbx
+{
+    private const STORED_GROUPS = [Settings::STATE, Settings::GLOBALS, Settings::PREPAID, Destinations::GROUP,
+                                   Destinations::IDS];
+
+    public object $freepbx;
+    /** FreePBX's key-value store for this module. */
+    public object $store;
+    public Settings $settings;
+    public Destinations $destinations;
+    public Node $node;
+
+    public function __construct(object $freepbx, object $store)
+    {
+        $this->freepbx = $freepbx;
+        $this->store = $store;
+        $this->settings = new Settings($store);
+        $this->destinations = new Destinations($freepbx, $store);
+        $this->node = new Node();
+    }
+
+    /**
+     * Runs a hook. An error is reported and never thrown, because it would stop Apply Config or FreePBX's own page.
+     *
+     * @return mixed The hook's result, or null after an error.
+     */
+    public function attempt(string $task, callable $hook)
+    {
+        try {
+            return $hook();
+        } catch (\Throwable $error) {
+            $text = "Tally could not $task. {$error->getMessage()}";
+            if (PHP_SAPI !== 'cli') {
+                Messages::add('danger', $text);
+            } else {
+                // The last two arguments let FreePBX and the user delete the notice.
+                $notifications = $this->freepbx->Notifications;
+                $notifications->add_error('tally', 'hook', 'Tally needs attention', Html::text($text), '', true, true);
+            }
+            return null;
+        }
+    }
+
+    /** @return array<int, string> The names by ID. */
+    public function trunks(): array
+    {
+        return array_map('strval', array_column($this->freepbx->Core->listTrunks(), 'name', 'trunkid'));
+    }
+
+    /** @return array<int, string> The names by ID. */
+    public function routes(): array
+    {
+        return array_map('strval', array_column($this->freepbx->Core->getAllRoutes(), 'name', 'route_id'));
+    }
+
+    public function hasEmergencyRoute(): bool
+    {
+        return in_array('YES', array_column($this->freepbx->Core->getAllRoutes(), 'emergency_route'), true);
+    }
+
+    /** FreePBX reuses the IDs of deleted trunks and routes, and has no hook that reports a deletion. */
+    public function forgetDeleted(): void
+    {
+        $trunks = array_keys($this->trunks());
+        $this->renumberTrunks(array_combine($trunks, $trunks));
+        $this->settings->keepRoutes(array_map('strval', array_keys($this->routes())));
+    }
+
+    /** @param array<int, int> $newIds The new ID of each trunk by its old one. Any other trunk has been deleted. */
+    public function renumberTrunks(array $newIds): void
+    {
+        $this->settings->renumberTrunks($newIds);
+        $this->destinations->renumberTrunks($newIds);
+    }
+
+    public function manualSetup(): ManualSetup
+    {
+        return new ManualSetup($this->freepbx->Config->get('ASTETCDIR'));
+    }
+
+    /** @return array<string, string> The globals that the next Apply Config sets, without the prefix TALLY_. */
+    public function configuredGlobals(): array
+    {
+        return $this->manualSetup()->globals + ($this->settings->isSubmitted() ? $this->settings->globals() : []);
+    }
+
+    /** @return ?array<string, string> The globals that Asterisk has now, or null if it does not respond. */
+    public function loadedGlobals(): ?array
+    {
+        $manager = $this->freepbx->astman;
+        if (!$manager || !$manager->connected()) {
+            return null;
+        }
+        preg_match_all('/^ *TALLY_(\w+)=(.*)$/m', $manager->Command('dialplan show globals')['data'] ?? '', $found);
+        return array_combine($found[1], array_map([Settings::class, 'normalize'], $found[2]));
+    }
+
+    public function export(): array
+    {
+        return array_combine(self::STORED_GROUPS, array_map([$this->store, 'getAll'], self::STORED_GROUPS));
+    }
+
+    /** Replaces the stored data with that of export(). */
+    public function restore(array $backup): void
+    {
+        // Asterisk keeps a global that is no longer written, so those that the backup lacks become empty.
+        $backup[Settings::GLOBALS] += array_fill_keys(array_keys($this->store->getAll(Settings::GLOBALS)), '');
+        foreach (self::STORED_GROUPS as $group) {
+            $deleted = array_fill_keys(array_keys($this->store->getAll($group)), false);
+            foreach ($backup[$group] + $deleted as $key => $value) {
+                $this->store->setConfig((string) $key, $value, $group);
+            }
+        }
+        needreload();
+    }
+}

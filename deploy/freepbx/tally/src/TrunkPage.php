@@ -1,0 +1,75 @@
+<?php
+
+declare(strict_types=1);
+
+namespace FreePBX\modules\Tally;
+
+/** The limit on a trunk's page. */
+class TrunkPage
+{
+    private Pbx $pbx;
+
+    public function __construct(Pbx $pbx)
+    {
+        $this->pbx = $pbx;
+    }
+
+    public function render(): string
+    {
+        $trunk = self::requestedTrunk();
+        $manual = $this->pbx->manualSetup()->globals;
+        if (isset($manual["LIMIT_$trunk"]) || isset($manual["MAX_$trunk"])) {
+            return Html::alert('info', "A file sets this trunk's limit in Tally. To change it here, import it under "
+                . "Applications > Tally.");
+        }
+        [$name, $max] = explode('=', $this->pbx->settings->get("LIMIT_$trunk") . '=');
+        $maxHelp = 'If the trunk is full, calls try the next trunk of their route. Emergency calls are neither '
+            . 'limited nor counted. Leave it empty for no limit.';
+        $nameHelp = "Trunks whose limits have the same name share it, also on the other PBXs of a cluster. The "
+            . "default is the site's prefix and the trunk's name.";
+        $warningHtml = $this->pbx->settings->isSubmitted() ? ''
+            : Html::alert('warning', "Tally's limit is not in force until you submit Applications > Tally.");
+        $maxHtml = Html::number('tally_max', $max, ['max' => '999999999']);
+        $nameHtml = Html::input('tally_name', $name, ['pattern' => '[\w.\-]{1,64}']);
+        return $warningHtml . Html::field('tally_max', 'Tally: Concurrent Calls', $maxHtml, $maxHelp)
+            . Html::field('tally_name', 'Tally: Name of the Limit', $nameHtml, $nameHelp);
+    }
+
+    /** This runs before FreePBX saves the trunk, so a new one has no ID until the request ends. */
+    public function save(): void
+    {
+        $isSaved = in_array(Request::postedAction(), ['addtrunk', 'edittrunk', 'copytrunk'], true);
+        if (!$isSaved || !isset($_POST['tally_max'])) {
+            return;
+        }
+        [$before, $name, $max] = [$this->pbx->trunks(), Request::text('tally_name'), Request::text('tally_max')];
+        // FreePBX would store every field of the form among a PJSIP trunk's settings.
+        unset($_POST['tally_name'], $_POST['tally_max']);
+        register_shutdown_function(
+            [$this->pbx, 'attempt'],
+            'save the limit',
+            fn () => $this->store($before, $name, $max)
+        );
+    }
+
+    /** Returns 0 for a new trunk. */
+    private static function requestedTrunk(): int
+    {
+        return preg_match('/^OUT_(\d+)$/D', Request::text('extdisplay'), $id) ? (int) $id[1] : 0;
+    }
+
+    /** @param array<int, string> $before The trunks before FreePBX saved the form. */
+    private function store(array $before, string $name, string $max): void
+    {
+        $trunks = $this->pbx->trunks();
+        $trunk = array_key_first(array_diff_key($trunks, $before)) ?? self::requestedTrunk();
+        if (!isset($trunks[$trunk])) {
+            return;
+        }
+        if ($name === '') {
+            $name = trim(preg_replace('/[^\w.-]+/', '-', $trunks[$trunk]), '-') ?: "trunk$trunk";
+            $name = substr($this->pbx->settings->get('SITE') . $name, 0, 64);
+        }
+        $this->pbx->settings->setLimit($trunk, $max === '' ? '' : "$name=$max");
+    }
+}

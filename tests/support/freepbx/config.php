@@ -1,0 +1,36 @@
+<?php
+
+// Stands in for FreePBX's web interface, and calls the module's hooks in FreePBX's order.
+
+declare(strict_types=1);
+
+require __DIR__ . '/libraries/ampuser.class.php';
+session_start();
+require '/etc/freepbx.conf';
+define('FREEPBX_IS_AUTH', true);
+
+$display = $_GET['display'];
+if ($display === 'login') {
+    $user = $_SESSION['AMP_user'] = new ampuser();
+    [$user->username, $user->sections] = [$_GET['user'], explode(',', $_GET['sections'])];
+    $user->_lastactivity = time() - (int) $_GET['idle'];
+    exit;
+} elseif ($display === 'logout') {
+    unset($_SESSION['AMP_user']);
+    exit;
+}
+$currentcomponent = FreePBX::create();
+FreePBX::Tally()->doConfigPageInit($display);
+foreach ($currentcomponent->recorded as [$method, $function]) {
+    $GLOBALS['abort'] = isset($_POST['is_duplicate']);
+    $function();
+}
+FreePBX::Tally()->doGuiHook($currentcomponent);
+if ($display === 'trunks') {
+    echo tally_hook_core('', 'trunks');
+    if (($_POST['action'] ?? '') === 'addtrunk') {
+        $db['trunks'][] = ['trunkid' => $_POST['next_id'], 'name' => $_POST['trunk_name']];
+    }
+} elseif (is_file($page = __DIR__ . "/modules/tally/page.$display.php")) {
+    require $page;
+}

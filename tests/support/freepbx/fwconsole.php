@@ -1,0 +1,30 @@
+<?php
+
+// Stands in for fwconsole: `ma install|enable|uninstall tally`, `reload`, which prints what the module has asked of
+// the dialplan, and `eval CODE`, which prints the result of CODE. Both print JSON.
+
+declare(strict_types=1);
+
+require '/etc/freepbx.conf';
+
+[$command, $argument] = array_values(array_diff(array_slice($argv, 1), ['--no-interaction'])) + ['', ''];
+if ($command === 'eval') {
+    echo json_encode(eval($argument));
+} elseif ($command === 'reload') {
+    $dialplan = FreePBX::create();
+    $db['reloads']++;
+    if ($db['status'] === MODULE_STATUS_ENABLED) {
+        FreePBX::Tally()->doDialplanHook($dialplan);
+        FreePBX::Tally()->updateDashboard();
+    }
+    echo json_encode($dialplan->recorded);
+} elseif ($db['is_broken']) {
+    echo "the database is locked\n";
+    exit(1);
+} elseif ($argument === 'uninstall') {
+    FreePBX::Tally()->uninstall();
+    [$db['status'], $db['store']] = [MODULE_STATUS_NOTINSTALLED, []];
+} elseif ($argument === 'enable' || $db['status'] !== MODULE_STATUS_DISABLED) {
+    FreePBX::Tally()->install();
+    $db['status'] = MODULE_STATUS_ENABLED;
+}
