@@ -1,6 +1,5 @@
 #include "replica/history/phone_bills.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,8 +8,7 @@
 #include "replica/history/table_hash.h"
 
 struct phone_bill {
-    struct stay_log log;                 /* until the bills are finished */
-    char own_credit[NAME_MAX_BYTES + 1]; /* see stay_add_up_range() */
+    struct stay_log log; /* until the bills are finished */
     struct range_bill bill;
     UT_hash_handle hh;
     char key[];
@@ -73,10 +71,6 @@ bool phone_bills_add(struct phone_bills *bills, const struct event *event)
         return true;
     if (phone == NULL && (phone = add_phone(bills, event->of)) == NULL)
         return false;
-    /* The node recognizes a site's own credit by a negative total, too. */
-    if (event->had_credit && !is_of_rules(event))
-        snprintf(phone->own_credit, sizeof phone->own_credit, "%.*s", event->name.len,
-                 event->name.bytes);
     return stay_log_add(&phone->log, event);
 }
 
@@ -90,7 +84,7 @@ bool phone_bills_finish(struct phone_bills *bills)
     for (struct phone_bill *phone = bills->table; phone != NULL; phone = phone->hh.next) {
         if (!stay_calls_prepare(&phone->log))
             return false;
-        phone->bill = stay_add_up_range(&phone->log, phone->own_credit, bills->range);
+        phone->bill = stay_add_up_range(&phone->log, bills->range);
         stay_log_clear(&phone->log);
     }
     HASH_SORT(bills->table, compare_keys);

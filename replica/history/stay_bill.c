@@ -146,6 +146,34 @@ static struct usage usage_of(const struct stay_log *log, const struct stay *stay
     return add_up_calls(log, stay, meter, credit);
 }
 
+/* ---- credit ---- */
+
+/* Returns true for a count in a total without a period or a maximum: of credit, or of an account. */
+static bool is_unbounded_count(const struct stay_event *e, struct stay_interval range)
+{
+    return e->is_call && e->amount > 0 && !e->has_max &&
+           e->period == stay_log_period(&(struct stay_quota){.per = PER_NONE}) &&
+           stay_interval_has(range, e->time_ms);
+}
+
+/* Returns the quota from which the calls in the range are prepaid. `prepaid` takes precedence over a
+ * site's own credit, which is recognized by a total that was negative before a call. */
+static struct stay_quota choose_credit(const struct stay_log *log,
+                                       struct stay_interval range)
+{
+    const bool uses_prepaid =
+        stay_log_find(log, STAY_LAST_CALL, PREPAID_QUOTA, range) != NULL;
+
+    for (size_t i = log->events; !uses_prepaid && i-- > 0;) {
+        const struct stay_event *e = &log->event[i];
+
+        if (e->had_credit && is_unbounded_count(e, range) &&
+            strcmp(e->name, MINUTES_QUOTA) != 0)
+            return stay_quota_of(e->name, "none");
+    }
+    return stay_quota_of(PREPAID_QUOTA, "none");
+}
+
 /* ---- accounts ---- */
 
 int32_t stay_closing_balance(const struct stay *stay, const char *name)
@@ -212,7 +240,10 @@ void stay_add_up(const struct stay_log *log, struct stay *stay)
     const bool may_be_account = read_account(log, stay, &balance);
     struct usage minutes;
 
-    stay->credit = own.per == PER_NONE ? own : stay_quota_of(PREPAID_QUOTA, "none");
+    /* A check-out does not recognize a site's own credit once that is used up. */
+    stay->credit = own.per == PER_NONE && !is_billed_by_minutes
+                       ? own
+                       : choose_credit(log, stay_interval_of(stay));
     minutes = usage_of(log, stay, &billed_minutes, &stay->credit);
     stay->prepaid = (int64_t)sum_counts(log, meter_of(stay, &stay->credit), ALL_COUNTS);
     if (is_billed_by_minutes && may_be_account && balance < charged) {
@@ -231,24 +262,6 @@ void stay_add_up(const struct stay_log *log, struct stay *stay)
 }
 
 /* ---- a range of time ---- */
-
-/* Returns true for a count in a total without a period or a maximum: of credit, or of an account. */
-static bool is_unbounded_count(const struct stay_event *e, struct stay_interval range)
-{
-    return e->is_call && e->amount > 0 && !e->has_max &&
-           e->period == stay_log_period(&(struct stay_quota){.per = PER_NONE}) &&
-           stay_interval_has(range, e->time_ms);
-}
-
-/* As in a stay, `prepaid` takes precedence over a site's own credit. */
-static struct stay_quota choose_credit(const struct stay_log *log, const char *own,
-                                       struct stay_interval range)
-{
-    const bool uses_own =
-        *own != '\0' && stay_log_find(log, STAY_LAST_CALL, PREPAID_QUOTA, range) == NULL;
-
-    return stay_quota_of(uses_own ? own : PREPAID_QUOTA, "none");
-}
 
 static void find_doubts(const struct stay_log *log, struct stay_interval range,
                         struct range_bill *bill)
@@ -276,13 +289,14 @@ static void add_stay(const struct stay_log *log, struct stay stay, struct meter 
         (int64_t)min_u64((uint64_t)bill->to_bill + usage.used - usage.paid, TOTAL_MAX);
 }
 
-struct range_bill stay_add_up_range(const struct stay_log *log, const char *own_credit,
+struct range_bill stay_add_up_range(const struct stay_log *log,
                                     struct stay_interval range)
 {
     const struct stay_quota monthly = stay_quota_of(MINUTES_QUOTA, "per=month");
     const struct meter minutes = meter_without_id(
         log, (struct meter){MINUTES_QUOTA, stay_log_period(&monthly), range});
-    struct range_bill bill = {.credit = choose_credit(log, own_credit, range)};
+    struct range_bill bill = {
+        .credit = choose_credit(log, stay_interval_widen(range, STAY_LATE_COUNT_MS))};
     struct stay stay = {.until_ms = STAY_OPEN};
 
     /* Credit does not cross a check-out, so this follows the chain of notes, from the last one. */

@@ -57,9 +57,9 @@ struct range_bill {
     char other_credit[NAME_MAX_BYTES + 1]; /* a further quota that may be credit, or "" */
 };
 
-/* `own_credit` is a site's own quota in which the phone is known to have had credit, or "". The log
- * must also have the events just outside the range, because a call's counts can be on both sides. */
-struct range_bill stay_add_up_range(const struct stay_log *log, const char *own_credit,
+/* The log must also have the events just outside the range, because a call's counts can be on both
+ * sides. */
+struct range_bill stay_add_up_range(const struct stay_log *log,
                                     struct stay_interval range);
 
 #endif

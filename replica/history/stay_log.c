@@ -163,6 +163,7 @@ bool stay_log_add(struct stay_log *log, const struct event *event)
                                .is_call = event->change == EVENT_COUNT ||
                                           event->change == EVENT_WITHDRAW,
                                .has_max = event->max > 0,
+                               .had_credit = event->had_credit,
                                .ends = how_it_ends(event)};
 
     if (event->kind == EVENT_NOTE &&

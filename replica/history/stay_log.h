@@ -21,6 +21,7 @@ struct stay_event {
      * does not, or has been undone. */
     enum stay_start ends;
     bool is_call, has_max;
+    bool had_credit; /* as in struct event */
     char name[NAME_MAX_BYTES + 1];
 };
 

@@ -89,7 +89,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (!stay_calls_prepare(&log))
         abort();
-    month = stay_add_up_range(&log, "", (struct stay_interval){0, UINT64_MAX});
+    month = stay_add_up_range(&log, (struct stay_interval){0, UINT64_MAX});
     assert(month.to_bill >= 0 && month.to_bill <= month.minutes);
     stay = stay_open(&log, &stored, &stored.quota);
     do {

@@ -85,6 +85,14 @@ class Bills(FrontDesk):
         self.assertIn("debtor also counted in another quota", warnings["debtor"])
         self.assert_described()
 
+    def test_own_credit_that_is_used_up_still_pays_for_its_calls(self):
+        pay(self.server, "card", 10, "talk")
+        meter(self.server, "card", 10, "talk", "minutes,per=month")
+        meter(self.server, "card", 2, "minutes,per=month")
+        self.assertIn("12 used, 10 prepaid, 2 to bill", self.server.ctl("check-out", "card").stdout)
+        self.assertEqual(self.stays("card", "credit_quota", "to_bill"), [("prepaid", 0), ("talk", 2)])
+        self.assertEqual(bill(self.server)["card"], (12, 10, 2))
+
 
 @pytest.mark.sanitized
 class Months(ServerTest):

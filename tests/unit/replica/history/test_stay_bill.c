@@ -357,9 +357,9 @@ Test(stay_bill, two_months_add_up_to_the_stays_wherever_the_first_one_ends)
         for (size_t i = 0; i < ROWS_MAX && !has_row(t, lacks_id); i++) {
             const uint64_t last_ms = t->row[i].time_ms;
             const struct range_bill first = stay_add_up_range(
-                                        &log, "", (struct stay_interval){0, last_ms + 1}),
+                                        &log, (struct stay_interval){0, last_ms + 1}),
                                     second = stay_add_up_range(
-                                        &log, "",
+                                        &log,
                                         (struct stay_interval){last_ms, UINT64_MAX});
 
             cr_expect_eq(first.has_account || second.has_account, has_row(t, is_account),
