@@ -127,3 +127,15 @@ struct slice call_details_id_end(const struct call_details *details)
 
     return slice_from(id, id.len - min_u64(id.len, CALL_ID_KEPT_BYTES));
 }
+
+uint32_t call_details_created_s(const struct call_details *details)
+{
+    enum { TIME_DIGITS = 10 };
+    const struct slice id = details->call_id;
+    const char *dot = memrchr(id.at, '.', id.len);
+    uint64_t time_s = 0;
+
+    if (dot != NULL && dot - id.at >= TIME_DIGITS)
+        (void)decimal_parse(dot - TIME_DIGITS, TIME_DIGITS, UINT32_MAX, &time_s);
+    return (uint32_t)time_s;
+}

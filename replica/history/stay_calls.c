@@ -13,6 +13,7 @@ struct stay_call {
     uint64_t call_id, time_ms;
     uint32_t terms, seconds;
     uint64_t period;
+    uint64_t created_ms;   /* of its channel, or 0 if that time is not usable */
     uint64_t first_ms;     /* of the call's counts */
     uint64_t amount, paid; /* Of credit, `paid` is the part that has paid for a call. */
     uint32_t round;        /* in which it was last paired; each period has one */
@@ -79,12 +80,17 @@ struct rule {
     bool same_id;       /* otherwise they must have the same terms */
     uint32_t tolerance; /* by which their lengths may differ, in seconds */
     bool may_be_late; /* otherwise the middle of the shorter must be within the longer */
+    bool
+        by_creation; /* Compare the channels' creation times instead of the calls' middles. */
 };
 
 static const struct rule same_channel = {
     .same_id = true, .tolerance = 2, .may_be_late = true};
 static const struct rule equal_legs = {.tolerance = 2};
 static const struct rule late_leg = {.tolerance = 2, .may_be_late = true};
+/* A late count does not say when its call was. But the channels of successive calls are created
+ * at least a call's length apart, and those of a call's legs together. */
+static const struct rule created_together = {.tolerance = 2, .by_creation = true};
 /* One leg may be answered while the other still rings. */
 static const struct rule unequal_legs = {.tolerance = 59};
 
@@ -95,6 +101,13 @@ static int compare_keys(const struct rule *rule, const struct stay_call *a,
                          : order_of(a->terms, b->terms);
 }
 
+/* Returns the time by which the rule compares calls. */
+static uint64_t position_ms(const struct rule *rule, const struct stay_call *call)
+{
+    return rule->by_creation ? call->created_ms
+                             : before_end_ms(call, length_ms(call) / 2);
+}
+
 static int compare_for_rule(const void *left, const void *right, void *rule)
 {
     const struct stay_call *a = left, *b = right;
@@ -102,6 +115,8 @@ static int compare_for_rule(const void *left, const void *right, void *rule)
 
     if (order == 0)
         order = order_of(a->seconds, b->seconds);
+    if (order == 0)
+        order = order_of(position_ms(rule, a), position_ms(rule, b));
     if (order == 0)
         order = order_of(a->time_ms, b->time_ms);
     return order != 0 ? order : order_of(a->call_id, b->call_id);
@@ -113,8 +128,7 @@ static int compare_to_pair(const struct rule *rule, int64_t longer,
                            const struct stay_call *a, const struct stay_call *b)
 {
     const int64_t difference = (int64_t)a->seconds - b->seconds;
-    const uint64_t a_ms = before_end_ms(a, length_ms(a) / 2),
-                   b_ms = before_end_ms(b, length_ms(b) / 2),
+    const uint64_t a_ms = position_ms(rule, a), b_ms = position_ms(rule, b),
                    reach_ms = rule->may_be_late ? STAY_LATE_COUNT_MS
                                                 : max_u64(length_ms(a), length_ms(b)) / 2;
     const int order = compare_keys(rule, a, b);
@@ -154,7 +168,8 @@ static struct calls candidates(struct calls calls, struct rule rule, uint32_t ro
     struct calls found = {calls.at, 0};
 
     for (struct stay_call *call = calls.at; call < calls.at + calls.count; call++)
-        if (call->round != round && call->time_ms + STAY_LATE_COUNT_MS >= near.after_ms &&
+        if (call->round != round && (!rule.by_creation || call->created_ms != 0) &&
+            call->time_ms + STAY_LATE_COUNT_MS >= near.after_ms &&
             before_end_ms(call, length_ms(call) + STAY_LATE_COUNT_MS) <= near.before_ms)
             swap(call, &found.at[found.count++]);
     qsort_r(found.at, found.count, sizeof *found.at, compare_for_rule, &rule);
@@ -200,12 +215,23 @@ static void pair(struct calls calls, struct calls counts, struct rule rule,
 
 /* ---- usage ---- */
 
+/* Returns 0 if the channel is too old to date the call, or if Asterisk's clock is far off. */
+static uint64_t created_ms_of(const struct stay_event *count)
+{
+    const uint64_t created_ms = count->created_s * UINT64_C(1000),
+                   latest_ms =
+                       created_ms + count->seconds * UINT64_C(1000) + STAY_LATE_COUNT_MS;
+
+    return count->time_ms >= created_ms && count->time_ms <= latest_ms ? created_ms : 0;
+}
+
 static struct stay_call call_of(const struct stay_event *count)
 {
     return (struct stay_call){.call_id = count->call_id,
                               .time_ms = count->time_ms,
                               .seconds = count->seconds,
                               .period = count->period,
+                              .created_ms = created_ms_of(count),
                               .first_ms = count->time_ms,
                               .terms = count->terms,
                               .amount = count->amount > 0 ? (uint64_t)count->amount : 0};
@@ -257,6 +283,7 @@ static struct calls join_periods(struct calls counts)
             period.count++;
         if (calls.count > 0) {
             pair(calls, period, same_channel, round);
+            pair(calls, period, created_together, round);
             pair(calls, period, unequal_legs, round);
         }
         for (size_t i = 0; i < period.count; i++)

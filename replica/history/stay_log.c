@@ -151,6 +151,7 @@ static void read_call_details(const struct event *count, struct stay_event *adde
     memcpy(&added->call_id, hash, sizeof added->call_id);
     added->call_id |= 1;
     added->seconds = details.seconds;
+    added->created_s = call_details_created_s(&details);
 }
 
 bool stay_log_add(struct stay_log *log, const struct event *event)

@@ -14,9 +14,10 @@ struct stay_event {
     uint64_t merged_ms; /* when a merge brought it from another log, or 0 */
     int64_t amount;     /* 0 if the count was withdrawn */
     struct id id;
-    uint64_t call_id; /* a hash of it; 0 unless this is a count with a call id */
-    uint32_t terms;   /* the version of the phone's terms under which it was logged */
-    uint32_t seconds; /* the length of its call */
+    uint64_t call_id;   /* a hash of it; 0 unless this is a count with a call id */
+    uint32_t terms;     /* the version of the phone's terms under which it was logged */
+    uint32_t seconds;   /* the length of its call */
+    uint32_t created_s; /* see call_details_created_s() */
     /* How it ends a stay by the rule of version 0.6.0, which stored no notes. STAY_AT_LOG if it
      * does not, or has been undone. */
     enum stay_start ends;
