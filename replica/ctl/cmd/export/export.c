@@ -137,7 +137,7 @@ static enum ctl_exit export_run(struct ctl *ctl)
 
 const struct ctl_command ctl_export_command = {
     .name = "export",
-    .summary = "export the audit trail as CSV or JSON lines",
+    .summary = "export the log as CSV or JSON (lists: see notes)",
     .description =
         "Prints every count in the log, in the order this node received them: stream,\n"
         "node, block, time, counter, amount, number, numbers (FINAL or PROVISIONAL),\n"
@@ -146,7 +146,8 @@ const struct ctl_command ctl_export_command = {
         "archive set in tally.conf. If some counts after --since are gone, it reports\n"
         "the time from which the list is complete and exits with status 4.\n"
         "--format excel writes CSV that Excel and LibreOffice open correctly in any\n"
-        "locale, including non-ASCII characters.\n\n"
+        "locale, including non-ASCII characters.\n"
+        "To export a list, such as a blacklist, use: tallyctl notes NAME --format csv\n\n"
         "Example: the votes since a given date, for a spreadsheet\n"
         "  tallyctl export --format excel --since 2026-11-22 >votes.csv\n"
         "Example: calls per counter and hour\n"

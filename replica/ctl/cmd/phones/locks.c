@@ -78,8 +78,9 @@ static enum ctl_exit locks_run(struct ctl *ctl)
 
 const struct ctl_command ctl_locks_command = {
     .name = "locks",
-    .summary = "list the phones that are locked for toll fraud",
+    .summary = "list toll fraud locks (all locks: phones --locked)",
     .description =
+        "Omits the manual locks of tallyctl lock; tallyctl phones --locked lists both.\n"
         "With --run, waits for locks, and runs the shell command until it has succeeded\n"
         "once for each. It gets the phone in $TALLY_PHONE and the time in $TALLY_SINCE.\n\n"
         "Example:\n"
