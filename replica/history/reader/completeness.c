@@ -74,6 +74,13 @@ struct shortfall shortfall_of_gap(const struct gap *gap, bool is_inherited)
                               .reason = outage_reason_of(gap)};
 }
 
+bool shortfall_is_same_removal(const struct shortfall *a, const struct shortfall *b)
+{
+    return a->reason == OUTAGE_PEER_REMOVED && b->reason == OUTAGE_PEER_REMOVED &&
+           (a->is_inherited || b->is_inherited) && a->since_ms < b->until_ms &&
+           b->since_ms < a->until_ms;
+}
+
 static void add_outage(struct check *c, const struct gap *gap)
 {
     struct shortfall *added = add(c, SHORTFALL_DOWN, gap->since_ms, gap->until_ms, "");
@@ -199,8 +206,10 @@ static void add_running(struct check *c)
     {
         add_peer(c, peer);
     }
-    if (c->query->node->catching_up || gap_stamp_read(GAP_STAMP_ARRIVING) != 0)
+    if (c->query->node->catching_up)
         add(c, SHORTFALL_CATCHING_UP, 0, UINT64_MAX, "");
+    else if (gap_stamp_read(GAP_STAMP_ARRIVING) != 0)
+        add(c, SHORTFALL_GAPS_ARRIVING, 0, UINT64_MAX, "");
     if (c->query->node->fetching && c->query->log->missing_until_ms != 0)
         add(c, SHORTFALL_FETCHING, 0, c->query->log->missing_until_ms + 1, "");
 }
@@ -227,10 +236,10 @@ static int compare_starts(const void *left, const void *right)
                                 : strcmp(a->peer, b->peer);
 }
 
-/* A join leaves a gap for each name, so a query of many names gets one that spans them. */
-static void merge_joins(struct completeness *result)
+/* A join leaves a gap for each name, and a removal one for each member. A query gets one that spans them. */
+static void merge_repetitions(struct completeness *result)
 {
-    struct shortfall *join = NULL;
+    struct shortfall *join = NULL, *removal = NULL;
     size_t kept = 0;
 
     for (size_t i = 0; i < result->count; i++) {
@@ -241,8 +250,14 @@ static void merge_joins(struct completeness *result)
             join->until_ms = max_u64(join->until_ms, next.until_ms);
             continue;
         }
+        if (removal != NULL && shortfall_is_same_removal(removal, &next)) {
+            removal->until_ms = max_u64(removal->until_ms, next.until_ms);
+            continue;
+        }
         if (next.cause == SHORTFALL_JOIN)
             join = &result->shortfall[kept];
+        if (next.reason == OUTAGE_PEER_REMOVED)
+            removal = &result->shortfall[kept];
         result->shortfall[kept++] = next;
     }
     result->count = kept;
@@ -267,7 +282,7 @@ enum err completeness_check(const struct completeness_query *query,
     if (result->count > 0)
         qsort(result->shortfall, result->count, sizeof *result->shortfall,
               compare_starts);
-    merge_joins(result);
+    merge_repetitions(result);
     return c.err;
 }
 
@@ -289,6 +304,7 @@ const struct shortfall_rule shortfall_rules[SHORTFALL_CAUSES] = {
     [SHORTFALL_PEER_DISCONNECTED] = {"peer_disconnected", FOR_BILLS | FOR_BACKUP},
     [SHORTFALL_PEER_AHEAD] = {"catching_up", FOR_BILLS | FOR_BACKUP},
     [SHORTFALL_CATCHING_UP] = {"catching_up", FOR_BILLS},
+    [SHORTFALL_GAPS_ARRIVING] = {"catching_up", FOR_BILLS},
     [SHORTFALL_FETCHING] = {"catching_up", FOR_BILLS | FOR_RETRY},
     [SHORTFALL_STOPPED] = {"peer_disconnected", FOR_BILLS | FOR_BACKUP},
     [SHORTFALL_UNREADABLE] = {"log_damaged", FOR_BILLS}};
@@ -452,6 +468,11 @@ static void describe_cause(const struct shortfall *shortfall, bool name_peer,
     case SHORTFALL_CATCHING_UP:
         snprintf(message, size,
                  "the node is still catching up with its peers: try again later");
+        break;
+    case SHORTFALL_GAPS_ARRIVING:
+        snprintf(message, size,
+                 "the node is still catching up: a peer has not sent its list of gaps. "
+                 "Try again later. If that lasts, run tallyctl gaps at the other nodes");
         break;
     case SHORTFALL_FETCHING:
         snprintf(message, size,

@@ -44,9 +44,10 @@ enum shortfall_cause {
     SHORTFALL_PEER_DISCONNECTED,
     SHORTFALL_PEER_AHEAD,
     SHORTFALL_CATCHING_UP,
-    SHORTFALL_FETCHING,   /* explains a gap in the log */
-    SHORTFALL_STOPPED,    /* the peers of a stopped node may have counted on */
-    SHORTFALL_UNREADABLE, /* a list of gaps is damaged */
+    SHORTFALL_GAPS_ARRIVING, /* a new or restored node waits for the gaps of a peer */
+    SHORTFALL_FETCHING,      /* explains a gap in the log */
+    SHORTFALL_STOPPED,       /* the peers of a stopped node may have counted on */
+    SHORTFALL_UNREADABLE,    /* a list of gaps is damaged */
     SHORTFALL_CAUSES
 };
 
@@ -80,6 +81,9 @@ struct shortfall {
 };
 
 struct shortfall shortfall_of_gap(const struct gap *gap, bool is_inherited);
+/* Each member dates a removal by its own last contact, so a node can learn several versions of it.
+ * Returns true if both are removals that overlap, and at least one of them is inherited. */
+bool shortfall_is_same_removal(const struct shortfall *a, const struct shortfall *b);
 
 /* Zero-initialize it. */
 struct completeness {

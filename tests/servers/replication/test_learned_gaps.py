@@ -70,6 +70,34 @@ class Replay(GapsTest):
         self.wait_complete(new)
         self.assertEqual(gaps(new), [])
 
+    def test_a_new_node_says_that_it_waits_for_a_damaged_list(self):
+        source = self.restored()
+        Path(source.file("gaps")).write_text("damage\n", encoding="ascii")
+        new = self.newcomer(source)
+        wait_in_sync(source, new)
+        waiting, = gaps(new)
+        self.assertEqual((waiting["cause"], waiting["dismissible"]), ("gaps_arriving", False))
+        self.assertIn("run tallyctl gaps at the other nodes", self.bill(new).warnings)
+        Path(source.file("gaps")).unlink()
+        source.restart()
+        self.wait_complete(new)
+        self.assertEqual(gaps(new), [])
+
+    def test_a_removal_that_several_members_recorded_is_one_gap(self):
+        members = first, second = self.pair()
+        lost = self.newcomer(first, "lost")
+        self.talk(first)
+        wait_in_sync(first, second, lost)
+        lost.kill()
+        self.clock.elapse(HOUR)
+        first.ctl("cluster", "remove", "lost", "--force")
+        eventually(lambda: all(gaps(each, "peer_removed") for each in members), 30, "both have recorded the removal")
+        new = self.newcomer(first)
+        self.end_period(*members, new)
+        self.assertEqual(self.bill(new).warnings.count("has been removed"), 1)
+        dismiss(new, "peer_removed")
+        self.assert_complete(new)
+
     def test_a_restored_node_learns_of_a_removal_since_its_backup(self):
         first, second = self.pair()
         lost = self.newcomer(first, "lost")

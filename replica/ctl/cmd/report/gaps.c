@@ -61,6 +61,12 @@ static struct explanation explain(const struct shortfall *s)
             "merging",
             "This node's merge is unfinished. To complete it, run: " CLUSTER_JOIN_MERGE_COMMAND,
             false};
+    case SHORTFALL_GAPS_ARRIVING:
+        return (struct explanation){
+            "gaps_arriving",
+            "A peer has not sent its list of gaps. If that lasts, run tallyctl gaps at the "
+            "other nodes: one has a damaged list, or waits for a peer after a restore",
+            false};
     case SHORTFALL_LOG_MISSING:
         return (struct explanation){
             "missing_blocks",

@@ -8,6 +8,7 @@
 #include "common/base/array.h"
 #include "common/base/minmax.h"
 #include "replica/cluster/join.h"
+#include "replica/dir/gap_files.h"
 #include "replica/history/event.h"
 #include "replica/history/reader/recorded_gaps.h"
 #include "replica/output/out.h"
@@ -38,12 +39,13 @@ static bool is_grouped(const struct gap *line)
 }
 
 static struct gap_entry *find_group(const struct gap_entries *entries,
-                                    const struct shortfall *like)
+                                    const struct gap *line, const struct shortfall *like)
 {
     for (struct gap_entry *e = entries->entry; e < entries->entry + entries->count; e++)
         if (e->shortfall.cause == like->cause &&
             e->shortfall.is_inherited == like->is_inherited &&
-            is_grouped(&e->lines.gap[0]))
+            ((is_grouped(line) && is_grouped(&e->lines.gap[0])) ||
+             shortfall_is_same_removal(&e->shortfall, like)))
             return e;
     return NULL;
 }
@@ -54,9 +56,8 @@ static bool add_lines(struct gap_entries *entries, const struct gap_list *lines,
     for (size_t i = 0; i < lines->count; i++) {
         const struct gap *line = &lines->gap[i];
         const struct shortfall shortfall = shortfall_of_gap(line, is_inherited);
-        struct gap_entry *e = is_grouped(line) && entries->count > 0
-                                  ? find_group(entries, &shortfall)
-                                  : NULL;
+        struct gap_entry *e =
+            entries->count > 0 ? find_group(entries, line, &shortfall) : NULL;
 
         if (e == NULL)
             e = add(entries, shortfall);
@@ -75,7 +76,9 @@ static bool add_recorded(struct gap_entries *entries, const struct history_exten
                     add_lines(entries, &gaps.own, false) &&
                     add_lines(entries, &gaps.inherited, true) &&
                     (gaps.damaged_file == NULL ||
-                     add_undated(entries, SHORTFALL_UNREADABLE, gaps.damaged_file));
+                     add_undated(entries, SHORTFALL_UNREADABLE, gaps.damaged_file)) &&
+                    (gap_stamp_read(GAP_STAMP_ARRIVING) == 0 ||
+                     add_undated(entries, SHORTFALL_GAPS_ARRIVING, NULL));
 
     recorded_gaps_clear(&gaps);
     return ok;

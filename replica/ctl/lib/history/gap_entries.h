@@ -1,6 +1,6 @@
 /* replica/ctl/lib/history/gap_entries.h: Lists the lasting gaps of a node as the operator sees them,
  * for `tallyctl gaps` and `cluster join`. A join or a restore may record a line for each name, and
- * those lines form one entry. */
+ * those lines form one entry. So do the lines that several members have passed on for one removal. */
 #ifndef REPLICA_CTL_LIB_HISTORY_GAP_ENTRIES_H
 #define REPLICA_CTL_LIB_HISTORY_GAP_ENTRIES_H
 #include "replica/history/reader/completeness.h"

@@ -23,6 +23,7 @@ static const char *const verdicts[SHORTFALL_CAUSES] = {
     [SHORTFALL_PEER_DISCONNECTED] = "xx...x.x",
     [SHORTFALL_PEER_AHEAD]        = "xx...x.x",
     [SHORTFALL_CATCHING_UP]       = "xx...x..",
+    [SHORTFALL_GAPS_ARRIVING]     = "xx...x..",
     [SHORTFALL_FETCHING]          = "xxx..x..",
     [SHORTFALL_STOPPED]           = "xx...x.x",
     [SHORTFALL_UNREADABLE]        = "xx...x..",
