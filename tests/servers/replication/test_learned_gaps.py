@@ -23,7 +23,7 @@ class Replay(GapsTest):
             self.assertIn("history has gaps", output)
             self.assertNotIn("from the beginning", output)
             self.assert_gap(new)
-            new.ctl("cluster", "remove", source.name)
+            self.assertNotIn("from the beginning", new.ctl("cluster", "remove", source.name).stdout)
             source = new
         new.restart()
         self.assertEqual((new.files(), gaps(new)), ([], [gap | {"inherited": True}]))

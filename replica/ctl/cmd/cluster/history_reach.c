@@ -15,6 +15,8 @@ enum { SEGMENTS_SCANNED = 64 };
 
 static const char HAS_ALL_HISTORY[] =
     "This node has the cluster's history from the beginning.\n";
+static const char HAS_GAPS[] =
+    "The cluster's history has gaps: tallyctl gaps lists them.\n";
 
 /* Returns the node's status once it knows what it lacks, or after a second; NULL after an error. */
 static json_t *await_check(struct ctl *ctl)
@@ -95,7 +97,7 @@ void ctl_cluster_print_history_after_join(struct ctl *ctl)
     else if (since_ms != 0)
         print_missing_blocks(out, status, since_ms);
     if (has_inherited(&gaps))
-        fputs("The cluster's history has gaps: tallyctl gaps lists them.\n", out);
+        fputs(HAS_GAPS, out);
     else if (gap_stamp_read(GAP_STAMP_ARRIVING) != 0)
         fputs("The cluster's history may have gaps: run tallyctl gaps later.\n", out);
     else if (has_read && knows_gaps && since_ms == 0 && !ctl->json)
@@ -105,6 +107,19 @@ void ctl_cluster_print_history_after_join(struct ctl *ctl)
     gap_entries_clear(&gaps);
     history_close(history);
     json_decref(status);
+}
+
+/* Returns true if a restore, a join or a removal has left a gap. Downtime loses no history. */
+static bool has_lost_usage(const struct history_extent *log)
+{
+    struct gap_entries gaps = {0};
+    bool has_lost = !gap_entries_find(log, "", &gaps);
+
+    for (size_t i = 0; i < gaps.count; i++)
+        has_lost |=
+            gaps.entry[i].lines.count > 0 && gap_is_shared(gaps.entry[i].lines.gap);
+    gap_entries_clear(&gaps);
+    return has_lost;
 }
 
 void ctl_cluster_print_history_after_removal(struct ctl *ctl)
@@ -119,7 +134,8 @@ void ctl_cluster_print_history_after_removal(struct ctl *ctl)
 
         ctl_format_clock(since_ms, since);
         if (since_ms == 0)
-            fputs(HAS_ALL_HISTORY, out);
+            fputs(has_lost_usage(history_extent(history)) ? HAS_GAPS : HAS_ALL_HISTORY,
+                  out);
         else
             fprintf(
                 out,
