@@ -3,6 +3,7 @@
 import os
 import re
 import shlex
+import shutil
 from pathlib import Path
 
 from support.harness import call, eventually
@@ -81,6 +82,49 @@ class Comparison(MergeTest):
         dial(branch, "201")
         self.assertRegex(self.join(branch, office, code=1), "needs an option.*both sides have a phone 201")
         self.assertIn("nothing has changed", self.join(branch, office, "--merge", code=1))
+
+    def test_a_machine_that_is_catching_up_is_compared_and_merged(self):
+        office, branch = self.sites()
+        self.join(other := self.site("other"), branch)
+        dial(branch, "201", 3)
+        dial(branch, "201", 2, site="b-")
+        backup = branch.back_up()
+        other.stop()
+        branch.kill()
+        branch.restore(backup)
+        self.assertTrue(branch.start().status()["catching_up"])
+        self.assertRegex(self.join(branch, office, "--merge", code=1), "a phone 201.*nothing has changed")
+        self.assertNotIn("caught up", self.join(branch, office, "--merge", "--prefix", "b-"))
+        wait_in_sync(office, branch)
+        self.assertEqual([bill(office, "--of", phone)[0] for phone in ("201", "b-201")], [60, 5])
+
+    def test_a_former_member_that_needs_an_option_does_not_use_the_token(self):
+        office, removed, restored, later = map(self.site, ("office", "removed", "restored", "later"))
+        dial(office, "201")
+        for node in removed, restored:
+            self.join(node, office)
+        restored.ctl("backup", backup := os.path.join(self.folder, "backup"))
+        for node in removed, restored:
+            office.ctl("cluster", "remove", node.name)
+            node.wait_problem("removed")
+            node.stop()
+        self.join(later, office)
+        office.stop()  # It would tell the removed node of the later one.
+        shutil.rmtree(restored.state)
+        restored.ctl("restore", backup, "--new-key", "--skip", "0")
+        for node in removed.start(), restored.start():
+            self.assertIn("needs an option", self.join(node, later, code=1))
+            self.assertNotIn("\nused ", Path(later.file("invitations")).read_text(encoding="ascii"))
+            self.assertNotIn("node.key.next", os.listdir(node.state))
+
+    def test_a_name_that_only_looks_prefixed_gets_a_way_on(self):
+        office, branch = self.site("office"), self.site("branch")
+        dial(office, "301")
+        for phone in "201", "mobile-201":
+            branch.use("minutes", phone, 1)
+        self.assertIn("is not set, add --force", self.join(branch, office, "--merge", code=1))
+        self.join(branch, office, "--merge", "--force")
+        self.assertEqual(bill(branch, "--of", "mobile-201"), (1, 0))
 
     def test_many_names_arrive_in_several_messages(self):
         office, branch = self.sites()

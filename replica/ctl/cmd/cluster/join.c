@@ -98,6 +98,12 @@ static bool is_removed(const json_t *status)
     return json_get_true(json_object_get(status, "nodes"), "removed");
 }
 
+/* Returns true if no other node knows the key that `tallyctl restore --new-key` has created. */
+static bool is_unadmitted(const json_t *status)
+{
+    return json_get_true(json_object_get(status, "nodes"), "unadmitted");
+}
+
 /* Sets j->has_roster and j->knows_inviter. Returns the name of another live node in this
  * node's roster, or NULL if there is none or this node is not a member. */
 static const char *inspect_roster(struct join *j)
@@ -109,7 +115,7 @@ static const char *inspect_roster(struct join *j)
     j->has_roster = node_list(j->status) != NULL;
     /* The roster of such a node lists the backed-up node as removed, and claims its
      * address. It must be replaced, not merged into the cluster's. */
-    if (json_get_true(json_object_get(j->status, "nodes"), "unadmitted"))
+    if (is_unadmitted(j->status))
         return NULL;
     json_array_foreach(node_list(j->status), i, node)
     {
@@ -155,9 +161,15 @@ static enum ctl_exit check_local_node(struct join *j)
     j->needs_option = j->new_key && !j->add && !j->drop && other == NULL &&
                       j->has_blocks && !j->knows_inviter &&
                       ctl_cluster_has_own_data(j->ctl);
+    /* Such a node contacts the inviter only for the comparison. Its own cluster would admit a key that
+     * it does not know, which would use up the token. */
+    if (j->needs_option && is_unadmitted(j->status)) {
+        ctl_cluster_explain_options(j->ctl, j->status);
+        return CTL_FAILED;
+    }
+    j->new_key &= !j->needs_option;
     j->without_counts =
-        j->has_roster ? j->new_key && !(j->has_blocks && (j->add || j->needs_option))
-                      : j->drop;
+        j->has_roster ? j->new_key && !(j->add && j->has_blocks) : j->drop;
     if (!j->new_key || j->add || j->drop)
         return CTL_OK;
     if (j->knows_inviter && j->has_blocks) {
@@ -332,7 +344,7 @@ static bool check_own_data(struct join *j)
     if (!j->needs_option)
         return !is_foreign || !j->merge || compare_sites(j);
     ctl_cluster_explain_options(j->ctl, j->status);
-    if (is_foreign && !json_get_true(j->status, "catching_up"))
+    if (is_foreign)
         (void)compare_sites(j);
     return false;
 }

@@ -68,11 +68,23 @@ static bool load_marker(struct former_log *log)
     return false;
 }
 
-/* Opening a node changes the working directory, and its first request loads it into memory. */
+/* The first request loads a node's files into memory. */
+static bool load_state(struct former_log *log)
+{
+    json_t *status;
+
+    if (ctl_request(&log->ctl, ctl_plain_request("status"), &status) != CTL_OK)
+        return false;
+    identify(log, status);
+    core_set_wall(log->ctl.node.look.core, clock_wall_ms());
+    json_decref(status);
+    return true;
+}
+
+/* Opening a node changes the working directory. */
 bool former_log_open(struct former_log *log, const struct ctl *ctl, const json_t *status,
                      const char *dir)
 {
-    json_t *former = NULL;
     bool loaded;
 
     init(log, ctl, status, dir);
@@ -83,12 +95,7 @@ bool former_log_open(struct former_log *log, const struct ctl *ctl, const json_t
         return false;
     }
     loaded = load_marker(log) && ctl_node_open(&log->ctl.node, dir, "") == ERR_OK &&
-             ctl_request(&log->ctl, ctl_plain_request("status"), &former) == CTL_OK;
-    if (loaded) {
-        identify(log, former);
-        core_set_wall(log->ctl.node.look.core, clock_wall_ms());
-    }
-    json_decref(former);
+             load_state(log);
     return fchdir(log->state_fd) == 0 && loaded;
 }
 
@@ -97,7 +104,14 @@ bool former_log_open_current(struct former_log *log, const struct ctl *ctl,
 {
     init(log, ctl, status, ".");
     identify(log, status);
-    return ctl_node_open(&log->ctl.node, ".", "") == ERR_OK;
+    log->is_current = true;
+    if (ctl_node_open(&log->ctl.node, ".", "") != ERR_OK)
+        return false;
+    if (!json_get_true(status, "catching_up"))
+        return true;
+    /* Such a node lists nothing, so its files are read, as they will be after the join. */
+    log->ctl.node.running = false;
+    return load_state(log);
 }
 
 void former_log_close(struct former_log *log)
@@ -157,8 +171,8 @@ static void print_damage(void *arg, enum history_problem problem, const char *me
     struct former_log *log = arg;
 
     (void)problem;
-    ctl_complain("%s%s", log->ctl.node.running ? "" : "in the log from before the join: ",
-                 message);
+    ctl_complain("%s%s",
+                 log->is_current ? "" : "in the log from before the join: ", message);
     log->has_errors = true;
 }
 
@@ -247,7 +261,7 @@ void former_log_advise_on_damage(const struct former_log *log)
     ctl_complain(
         "if a segment in %s%slog is damaged, replace its .old file from a backup, or move "
         "that file away to merge only the later calls",
-        log->ctl.node.running ? "" : log->dir, log->ctl.node.running ? "" : "/");
+        log->is_current ? "" : log->dir, log->is_current ? "" : "/");
     if (reads_archive(log))
         ctl_complain(
             "that also applies to the archive. To merge without the archive, remove it "

@@ -19,6 +19,7 @@ struct former_log {
     char id[FORMER_LOG_ID_SIZE]; /* Only an exact copy of the log has the same. */
     struct join_marker marker;
     const char *archive; /* the running node's archive directory, or "" */
+    bool is_current;     /* It is still the running node's own log. */
     bool has_errors;     /* private: the current read has reported one */
 };
 
@@ -27,7 +28,7 @@ struct former_log {
 bool former_log_open(struct former_log *log, const struct ctl *ctl, const json_t *status,
                      const char *dir);
 /* Opens the running node's own log, which a join would make a former one. It has no marker yet, and
- * log->ctl sends requests to that node. */
+ * log->ctl sends requests to that node, or serves them from its files while it is catching up. */
 bool former_log_open_current(struct former_log *log, const struct ctl *ctl,
                              const json_t *status);
 void former_log_close(struct former_log *log);

@@ -77,7 +77,7 @@ static bool has_earlier_call(struct run *r)
     for (const struct site_phone *p = rename->phones.table; p != NULL; p = p->hh.next) {
         key_escape(p->name.bytes, p->name.len, phone);
         if (site_phones_is_renamed(&rename->phones, rename->prefix, p->name) &&
-            is_in_call(r->check->ctl, phone)) {
+            is_in_call(&r->log.ctl, phone)) {
             ctl_complain(
                 "phone %s is in a call without the prefix, which would be billed to that "
                 "name after the join. Let it end, and make a test call",

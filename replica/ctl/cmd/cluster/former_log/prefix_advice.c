@@ -17,6 +17,12 @@ void prefix_advice_print(struct prefix_finding finding, const char *prefix)
             "this site's calls have TALLY_SITE=%s, but earlier phones such as %s lack that "
             "prefix, so their credit, locks and stays would not apply. Add --prefix %s",
             prefix, phone, prefix);
+        /* Without the outbound rules, the prefix is inferred from the names. */
+        if (!finding.phone->has_terms)
+            ctl_complain(
+                "a phone's own name may also begin with %s. If TALLY_SITE is not set, add "
+                "--force instead",
+                prefix);
         break;
     case PREFIX_UNTESTED:
         ctl_complain(
