@@ -4,9 +4,12 @@ import os
 import re
 import shlex
 import shutil
+import subprocess
+import unittest
 from pathlib import Path
 
-from support.harness import call, eventually
+from support.harness import call, eventually, free_port
+from support.joined_cluster import JoiningNode
 from support.merging_sites import MergeTest, bill, damage, dial, reconfigure, retire_log, rows
 from support.releases import WITH_MERGES, programs_of
 from support.shifted_clock import DAY, HOUR
@@ -161,6 +164,18 @@ class Inventory(MergeTest):
         eventually(lambda: not inventory.exists())
         self.join(branch, office, "--merge")
         eventually(lambda: not inventory.exists())
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root can become another user")
+    def test_the_user_of_the_node_can_write_it_without_being_in_the_group_of_the_directory(self):
+        node = JoiningNode(os.path.join(self.folder, "n"), "n", "127.0.0.1", free_port(4), "[etcd]\nendpoint = none")
+        node.node_settings = "user = nobody"
+        node.write_conf()
+        self.nodes.append(node)
+        os.chmod(self.folder, 0o755)
+        shutil.chown(node.start().state, group=0)
+        done = subprocess.run(["./tallyctl", "-c", node.conf, "cluster", "invite", "--no-install"], cwd=node.programs,
+                              user="nobody", group="nogroup", extra_groups=[], capture_output=True, check=True)
+        self.assertEqual((done.stderr, os.path.exists(node.file("inventory"))), (b"", True))
 
     def test_a_damaged_log_does_not_stop_an_invitation(self):
         office, branch = self.sites()

@@ -295,7 +295,7 @@ static bool write_file(const json_t *inventory)
     const bool ok = text != NULL && strlen(text) <= INVENTORY_MAX &&
                     stat(".", &dir) == 0 &&
                     state_dir_replace(AT_FDCWD, INVENTORY_FILE, text, strlen(text),
-                                      dir.st_uid, dir.st_gid) == ERR_OK;
+                                      dir.st_uid, (gid_t)-1) == ERR_OK;
 
     free(text);
     return ok;
