@@ -18,7 +18,7 @@ void prefix_advice_print(struct prefix_finding finding, const char *prefix)
             "prefix, so their credit, locks and stays would not apply. Add --prefix %s",
             prefix, phone, prefix);
         /* Without the outbound rules, the prefix is inferred from the names. */
-        if (!finding.phone->has_terms)
+        if (finding.phone != NULL && !finding.phone->has_terms)
             ctl_complain(
                 "a phone's own name may also begin with %s. If TALLY_SITE is not set, add "
                 "--force instead",
