@@ -12,10 +12,11 @@
 
 /* ---- single files ---- */
 
-/* Returns true if all that the file's skip lacks is as old as history that the machine has expired. */
+/* Returns true if all that the file's skip lacks is as old as history that the machine had expired
+ * when it last surveyed its log. */
 static bool is_expired(const struct machine *m, const char *name)
 {
-    const struct history_start start = history_start_find(m->now.disk);
+    const struct history_start start = m->surveyed_start;
     struct skips skips = {0};
     struct chunk_name parts;
     bool expired = false;

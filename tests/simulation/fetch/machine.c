@@ -19,7 +19,10 @@ static void must(enum err err)
 
 static enum err open_log(void *arg, struct disk **log)
 {
-    *log = ((struct machine *)arg)->now.disk;
+    struct machine *m = arg;
+
+    m->surveyed_start = history_start_find(m->now.disk);
+    *log = m->now.disk;
     return ERR_OK;
 }
 

@@ -6,6 +6,7 @@
 #ifndef SIMULATION_FETCH_WORLD_H
 #define SIMULATION_FETCH_WORLD_H
 #include "replica/backfill/backfill.h"
+#include "replica/log/history_start.h"
 #include "tests/simulation/rng.h"
 
 #define DAY_MS      UINT64_C(86400000)
@@ -41,6 +42,7 @@ struct machine {
     unsigned stream; /* that it writes; STREAMS if it has not begun one in this run */
     struct backfill *backfill;
     struct backfill_view view;
+    struct history_start surveyed_start; /* when the fetch last opened the log */
     uint64_t due_ms;
     uint64_t free_bytes, clock_error_ms;
     bool is_cut_off;

@@ -43,7 +43,7 @@ static void settle(struct site *s)
         if (node_commit(s->node, s->now) != ERR_OK ||
             node_maintain(s->node, s->now, &next_ms) != ERR_OK)
             broken("the node fails");
-    } while (node_has_slice(s->node));
+    } while (node_busy(s->node) || node_has_slice(s->node));
 }
 
 static void set_level(struct site *s, uint8_t level)
