@@ -395,6 +395,7 @@ Test(conf, the_listing_has_what_is_in_force_and_the_line_that_says_so)
                                    "0 [web] embed = \n"
                                    "0 [web] overview = yes\n"
                                    "0 [api] listen = \n"
+                                   "0 [api] fallback-listen = \n"
                                    "0 [api] cert = \n"
                                    "0 [api] key = \n"
                                    "0 [api] plain-http = no\n"
