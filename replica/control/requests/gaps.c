@@ -1,5 +1,7 @@
-/* replica/control/requests/gaps.c: The request of `tallyctl gaps --dismiss`.
+/* replica/control/requests/gaps.c: The requests about the peers' gaps.
  *
+ *   {"do": "gap-sources"}
+ *       "announced": a peer has said which gaps it has, which versions up to 0.8.0 do not.
  *   {"do": "dismiss-gaps", "gaps": TEXT}
  *       Dismisses these lines of the file `gaps`. "peers" lists the nodes that may need the same,
  *       each as {"name": NAME, "is_certain": whether it is known to have one of the gaps}. */
@@ -64,5 +66,18 @@ static json_t *do_dismiss_gaps(const struct control_view *view, const json_t *js
     return response;
 }
 
+static json_t *do_gap_sources(const struct control_view *view, const json_t *json)
+{
+    const struct gap_exchange *x = view->about.gaps;
+    bool announced = false;
+
+    (void)json;
+    for (size_t i = 0; x != NULL && i < x->partners; i++)
+        announced |= x->partner[i].has_announced;
+    return json_pack("{s:b}", "announced", announced);
+}
+
+const struct control_request control_gap_sources_request = {.name = "gap-sources",
+                                                            .handler = do_gap_sources};
 const struct control_request control_dismiss_gaps_request = {
     .name = "dismiss-gaps", .handler = do_dismiss_gaps, .members = {"gaps"}};

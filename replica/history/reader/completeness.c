@@ -400,10 +400,11 @@ static void describe_unmerged(const struct unmerged_note *note, const char *peer
         [UNMERGED_LEFT] =
             "those calls stayed in its old/ when it joined. Once you have billed them"};
 
-    snprintf(message, SHORTFALL_MESSAGE_SIZE,
-             "the usage of %s %s is missing: %s, run: tallyctl forget " UNMERGED_NOTE
-             " --of %s",
-             peer, interval, why[note->gap.cause], note->key);
+    snprintf(
+        message, SHORTFALL_MESSAGE_SIZE,
+        "the usage of %s %s is missing (see tallyctl gaps): %s, run: tallyctl forget " UNMERGED_NOTE
+        " --of %s",
+        peer, interval, why[note->gap.cause], note->key);
 }
 
 static void describe_cause(const struct shortfall *shortfall, bool name_peer,

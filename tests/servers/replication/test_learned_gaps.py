@@ -144,7 +144,7 @@ class Fetch(GapsTest):
 class BesideRelease(GapsTest):
     def test_the_release_sends_and_its_gaps_arrive_once_it_is_upgraded(self):
         source = self.restored(programs=programs_of(WITH_MERGES))
-        new = self.newcomer(source)
+        self.assertNotIn("from the beginning", self.join(new := self.machine("new").start(), source))
         self.talk(new)
         self.end_period(source, new)
         self.assert_complete(new)

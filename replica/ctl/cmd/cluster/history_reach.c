@@ -60,6 +60,18 @@ static bool has_inherited(const struct gap_entries *gaps)
     return false;
 }
 
+static bool has_heard_of_gaps(struct ctl *ctl)
+{
+    json_t *response = NULL;
+    bool announced;
+
+    (void)ctl_node_try_request(&ctl->node, ctl_plain_request("gap-sources"),
+                               CTL_TIMEOUT_MS, &response);
+    announced = json_get_true(response, "announced");
+    json_decref(response);
+    return announced;
+}
+
 static void print_dropped(FILE *out, const struct gap_entries *gaps)
 {
     for (size_t i = 0; i < gaps->count; i++) {
@@ -101,7 +113,12 @@ void ctl_cluster_print_history_after_join(struct ctl *ctl)
     else if (gap_stamp_read(GAP_STAMP_ARRIVING) != 0)
         fputs("The cluster's history may have gaps: run tallyctl gaps later.\n", out);
     else if (has_read && knows_gaps && since_ms == 0 && !ctl->json)
-        fputs(HAS_ALL_HISTORY, stdout);
+        fputs(
+            has_heard_of_gaps(ctl)
+                ? HAS_ALL_HISTORY
+                : "This node has all the history that its peers keep, but learns of their gaps "
+                  "only once they are upgraded.\n",
+            stdout);
     if (ctl->cmdline->option[CTL_OPT_DROP] != NULL)
         print_dropped(out, &gaps);
     gap_entries_clear(&gaps);
