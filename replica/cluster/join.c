@@ -30,9 +30,9 @@ enum { PATH_SIZE = CLUSTER_JOIN_MARKER_SIZE, FORMER_LOGS_MAX = 100 };
 
 /* Formats the directory of a former log: "old" for number 1, then "old2", "old3",
  * ... */
-static void former_dir_name(unsigned number, char name[CLUSTER_JOIN_ARCHIVE_SIZE])
+static void former_dir_name(unsigned number, char name[CLUSTER_JOIN_DIR_SIZE])
 {
-    snprintf(name, CLUSTER_JOIN_ARCHIVE_SIZE, "old%.0u", number > 1 ? number : 0);
+    snprintf(name, CLUSTER_JOIN_DIR_SIZE, "old%.0u", number > 1 ? number : 0);
 }
 
 enum err cluster_join_stage(const struct roster *roster, const struct public_key *self,
@@ -68,7 +68,7 @@ static const char *join_path(const char *dir, const char *name, char path[PATH_S
     return path;
 }
 
-bool cluster_join_next_archive(unsigned *number, char dir[CLUSTER_JOIN_ARCHIVE_SIZE])
+bool cluster_join_next_former_log(unsigned *number, char dir[CLUSTER_JOIN_DIR_SIZE])
 {
     char path[PATH_SIZE];
 
@@ -80,7 +80,7 @@ bool cluster_join_next_archive(unsigned *number, char dir[CLUSTER_JOIN_ARCHIVE_S
     return false;
 }
 
-bool cluster_join_find_marker(char dir[CLUSTER_JOIN_ARCHIVE_SIZE],
+bool cluster_join_find_marker(char dir[CLUSTER_JOIN_DIR_SIZE],
                               char marker[CLUSTER_JOIN_MARKER_SIZE])
 {
     for (unsigned i = 1; i < FORMER_LOGS_MAX; i++) {
@@ -101,9 +101,9 @@ bool cluster_join_is_to_merge(const char *dir)
 
 bool cluster_join_awaits_bills(void)
 {
-    char dir[CLUSTER_JOIN_ARCHIVE_SIZE], path[PATH_SIZE];
+    char dir[CLUSTER_JOIN_DIR_SIZE], path[PATH_SIZE];
 
-    for (unsigned number = 0; cluster_join_next_archive(&number, dir);)
+    for (unsigned number = 0; cluster_join_next_former_log(&number, dir);)
         if (cluster_join_is_to_merge(dir) &&
             access(join_path(dir, GAPS_RECORDED_MARKER, path), F_OK) != 0)
             return true;
@@ -128,7 +128,7 @@ static enum err delete_log(void)
 
 /* Creates the first directory that does not hold a log yet. It may already exist,
  * left incomplete by a crash. */
-static enum err make_former_dir(char dir[CLUSTER_JOIN_ARCHIVE_SIZE])
+static enum err make_former_dir(char dir[CLUSTER_JOIN_DIR_SIZE])
 {
     char path[PATH_SIZE];
 
@@ -154,7 +154,7 @@ static enum err write_marker(const char *dir)
 
 static enum err keep_as_former_log(enum cluster_join_mode mode)
 {
-    char dir[CLUSTER_JOIN_ARCHIVE_SIZE], path[PATH_SIZE];
+    char dir[CLUSTER_JOIN_DIR_SIZE], path[PATH_SIZE];
     enum err err = make_former_dir(dir);
 
     if (err == ERR_OK)

@@ -27,16 +27,16 @@
 #define CLUSTER_JOIN_RENUMBER      "renumber"
 enum {
     CLUSTER_JOIN_MARKER_TEXT_MAX = 512,
-    CLUSTER_JOIN_ARCHIVE_SIZE = 16,
-    CLUSTER_JOIN_MARKER_SIZE = CLUSTER_JOIN_ARCHIVE_SIZE + 32
+    CLUSTER_JOIN_DIR_SIZE = 16,
+    CLUSTER_JOIN_MARKER_SIZE = CLUSTER_JOIN_DIR_SIZE + 32
 };
 /* Finds the next former log after the one numbered *number, which starts at 0.
  * Returns false if there is none. */
-bool cluster_join_next_archive(unsigned *number, char dir[CLUSTER_JOIN_ARCHIVE_SIZE]);
+bool cluster_join_next_former_log(unsigned *number, char dir[CLUSTER_JOIN_DIR_SIZE]);
 /* Looks for a former log whose counter totals have yet to be added to the
  * cluster's. If there is one, returns true with its directory in `dir`, and in `marker`
  * the path of the file that flags it as pending. */
-bool cluster_join_find_marker(char dir[CLUSTER_JOIN_ARCHIVE_SIZE],
+bool cluster_join_find_marker(char dir[CLUSTER_JOIN_DIR_SIZE],
                               char marker[CLUSTER_JOIN_MARKER_SIZE]);
 /* Returns true if the merge of this former log is unfinished. */
 bool cluster_join_is_to_merge(const char *dir);

@@ -114,7 +114,7 @@ json_t *control_status_nodes(const struct cluster *c, uint64_t now_ms)
     const struct roster *roster;
     json_t *list, *closed;
     bool to_add;
-    char folder[CLUSTER_JOIN_ARCHIVE_SIZE], mark[CLUSTER_JOIN_MARKER_SIZE];
+    char folder[CLUSTER_JOIN_DIR_SIZE], mark[CLUSTER_JOIN_MARKER_SIZE];
 
     if (c == NULL || !cluster_has_roster(c))
         return json_null();

@@ -39,10 +39,10 @@ static void add_merged_logs(json_t *dirs)
 
 void status_history_add(json_t *status)
 {
-    char dir[CLUSTER_JOIN_ARCHIVE_SIZE];
+    char dir[CLUSTER_JOIN_DIR_SIZE];
     json_t *dirs = json_array();
 
-    for (unsigned number = 0; cluster_join_next_archive(&number, dir);)
+    for (unsigned number = 0; cluster_join_next_former_log(&number, dir);)
         json_array_append_new(dirs, json_string(dir));
     add_merged_logs(dirs);
     json_object_set_new(status, "old_logs", dirs);

@@ -670,9 +670,9 @@ static json_t *merged_json(const struct merge_counts *merged)
 /* The credit in such a log may have been carried over by hand. */
 static void warn_of_unmerged_logs(void)
 {
-    char dir[CLUSTER_JOIN_ARCHIVE_SIZE];
+    char dir[CLUSTER_JOIN_DIR_SIZE];
 
-    for (unsigned number = 0; cluster_join_next_archive(&number, dir);)
+    for (unsigned number = 0; cluster_join_next_former_log(&number, dir);)
         ctl_complain("warning: %s/ in the state directory was not merged, and cannot be "
                      "merged later",
                      dir);

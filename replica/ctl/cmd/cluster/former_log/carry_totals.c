@@ -253,7 +253,7 @@ enum ctl_exit ctl_cluster_add_totals(struct ctl *ctl, const json_t *status,
                                      struct ctl_cluster_totals *added)
 {
     static struct carry carry;
-    char dir[CLUSTER_JOIN_ARCHIVE_SIZE], marker[CLUSTER_JOIN_MARKER_SIZE];
+    char dir[CLUSTER_JOIN_DIR_SIZE], marker[CLUSTER_JOIN_MARKER_SIZE];
     enum ctl_exit code = CTL_OK;
 
     carry.ctl = ctl;
