@@ -89,12 +89,10 @@ refresh)
     ;;
 remove)
     if [ "$state" != absent ]; then
-        # FreePBX cannot load a disabled module, which then could not take its destinations out of the routes.
-        [ "$state" = enabled ] || fwconsole --no-interaction ma enable tally >/dev/null 2>&1 || :
         log=$(fwconsole --no-interaction ma uninstall tally 2>&1) || :
         inspect || fail "FreePBX no longer starts:" "$report"
         [ "$state" = absent ] || fail "FreePBX has not uninstalled the module:" "$log"
-        echo "$log" | grep '^Warning: ' || :
+        printf '%s\n' "$log" | grep -i '^Warning: \|failed' || :
         echo "FreePBX: uninstalled the module Tally, and deleted its settings. Click Apply Config, which ends its rules."
     fi
     rm -rf "$current" "$new" "$old"

@@ -130,7 +130,8 @@ remove() {
     if owns_token; then
         delete_section 'token freepbx'
         note "revoked the token freepbx"
-        has_tokens || delete_setting api fallback-listen
+        # Other tokens may rely on that listener.
+        if is_set api listen || ! has_tokens; then delete_setting api fallback-listen; fi
     elif [ -n "$(setting 'token freepbx' hash)" ]; then
         echo "The token freepbx stays, because its secret is not in $secret_file. To revoke it, delete its section in $conf."
     fi

@@ -153,7 +153,7 @@ class Extensions(ModuleTest):
         self.save(page, tally_minutes="5")
         self.assertIn("101", locked(self.server))
         self.machine.apply_config()
-        self.assertIn("unlock 101 on the tab Tally", self.machine.state["notices"]["doctor"])
+        self.assertIn("Locked for toll fraud: 101.", self.machine.state["notices"]["doctor"])
         self.save(tally_locked="no")
         self.machine.apply_config()
         self.assertEqual(locked(self.server), {})
@@ -230,6 +230,10 @@ class ManualSetup(ModuleTest):
         self.assertEqual((self.globals(), str(self.steps()).count("splice")), ({"MONTHLY_MINUTES": "unlimited"}, 2))
         self.machine.write(extensions_custom=INCLUDES, extensions_override_freepbx=OVERRIDE)
         self.assertEqual(self.steps(), [["addGlobal", "taskprocessor_overload_trigger"]])
+
+    def test_the_page_reports_that_the_main_include_line_was_deleted(self):
+        self.machine.write(extensions_custom=";" + INCLUDES.split("\n")[0])
+        self.assertRegex(self.browser.open("tally").messages, "does not include extensions_tally.conf.*setup.sh")
 
     def test_import_refuses_what_it_cannot_represent_and_changes_nothing(self):
         def refusal(setting="", dialplan=""):

@@ -102,7 +102,7 @@ class Setup(ServerTest):
         self.assertIn("still installed", self.machine.setup("--remove", code=1))
         self.assertEqual(self.rights(secret).code, 401)
         self.assertIn("has no token", browser.open("tally").messages)
-        self.machine.change(is_broken=False)
+        self.machine.change(is_broken=False, status=DISABLED)
         self.machine.setup("--remove")
         self.assertEqual(self.machine.state["inbound"], {"main": "from-did-direct,101,1"})
 
@@ -122,3 +122,4 @@ class Setup(ServerTest):
         self.machine.setup()
         self.assertEqual(browser.open("tally").messages, "")
         self.assertRaises(OSError, socket.create_connection, self.settings()["fallback-listen"].split(":"))
+        self.assertIn("removed fallback-listen", self.machine.setup("--remove"))

@@ -22,7 +22,10 @@ if ($command === 'eval') {
     echo "the database is locked\n";
     exit(1);
 } elseif ($argument === 'uninstall') {
-    FreePBX::Tally()->uninstall();
+    require WEB_ROOT . '/admin/modules/tally/uninstall.php';
+    if ($db['status'] === MODULE_STATUS_ENABLED || FreePBX::create()->recorded[0][0] === 'injectClass') {
+        FreePBX::Tally()->uninstall();
+    }
     [$db['status'], $db['store']] = [MODULE_STATUS_NOTINSTALLED, []];
 } elseif ($argument === 'enable' || $db['status'] !== MODULE_STATUS_DISABLED) {
     FreePBX::Tally()->install();

@@ -58,11 +58,16 @@ class Dashboard
             }
             $locked = array_column($this->pbx->node->request('GET', 'locks')['locks'], 'phone');
             if ($locked) {
-                $findings['You can also unlock ' . implode(', ', array_slice($locked, 0, 10))
-                    . " on the tab Tally of the extension's page."] = 'warning';
+                $names = implode(', ', array_slice($locked, 0, 10)) . (count($locked) > 10 ? ' and others' : '');
+                $findings["Locked for toll fraud: $names. Change each extension's secret and remove its forwards. "
+                    . 'Then unlock it on its tab Tally.'] = 'warning';
             }
         } catch (Failure $failure) {
             $findings[$failure->getMessage()] = 'danger';
+        }
+        if (!$this->pbx->manualSetup()->loads(ManualSetup::MAIN_FILE)) {
+            $findings['No minutes are counted, because extensions_custom.conf does not include '
+                . ManualSetup::MAIN_FILE . '. ' . Installation::setupAdvice()] = 'danger';
         }
         foreach ($this->pbx->destinations->all() as $destination) {
             if (!empty($destination['has_lost_trunk'])) {
