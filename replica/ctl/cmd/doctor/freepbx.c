@@ -136,7 +136,7 @@ bool doctor_trunks(struct doctor *d, const char *globals,
     doctor_outbound_rules(d, globals, console);
     if (!has_limit)
         return is_loaded;
-    if (freepbx_module_is_loaded(console))
+    if (!is_hooked && freepbx_module_is_loaded(console))
         check_module(d, console);
     else if (!is_loaded)
         doctor_say(
