@@ -33,7 +33,7 @@ struct rules_obstacle freepbx_module_check_hook(struct dialplan_console *console
     if (!dialplan_exists(console, "tally-trunk-rules"))
         return (struct rules_obstacle){
             "extensions_tally_freepbx_module.conf is not loaded",
-            "install Tally 0.9.0 or later" MODULE_THEN_APPLY};
+            "upgrade Tally" MODULE_THEN_APPLY};
     if (!dialplan_exists(console, TRUNK_CONTEXT))
         return (struct rules_obstacle){
             "FreePBX has no outbound route with a trunk",
