@@ -12,12 +12,16 @@
 
 enum { NAMES_SHOWN = 30 }; /* of one kind */
 
-#define FOR_EACH_NAME(inventory, kind, name)                                           \
-    for (const char *name =                                                            \
-             json_object_iter_key(json_object_iter(json_object_get(inventory, kind))); \
-         name != NULL;                                                                 \
-         name = json_object_iter_key(json_object_iter_next(                            \
-             json_object_get(inventory, kind), json_object_key_to_iter(name))))
+/* Returns the first name of that kind if `previous` is NULL, and NULL after the last. */
+static const char *next_name(const json_t *inventory, const char *kind,
+                             const char *previous)
+{
+    json_t *names = json_object_get(inventory, kind);
+
+    return json_object_iter_key(
+        previous != NULL ? json_object_iter_next(names, json_object_key_to_iter(previous))
+                         : json_object_iter(names));
+}
 
 /* ---- names ---- */
 
@@ -35,8 +39,7 @@ static void print_omitted(size_t count)
 
 static bool read_cluster_phones(const json_t *cluster, struct site_phones *phones)
 {
-    FOR_EACH_NAME(cluster, "phone", name)
-    {
+    for (const char *name = NULL; (name = next_name(cluster, "phone", name)) != NULL;) {
         char key[OF_MAX_BYTES + 1];
         const size_t len = key_unescape(name, strlen(name), key);
 
@@ -83,8 +86,7 @@ static size_t compare_names(const struct comparison *c, const char *kind,
 {
     size_t count = 0;
 
-    FOR_EACH_NAME(c->own, kind, name)
-    {
+    for (const char *name = NULL; (name = next_name(c->own, kind, name)) != NULL;) {
         if (has_name(c->cluster, kind, name) || has_name(c->cluster, other_kind, name))
             print_shared(kind, name, &count);
     }
@@ -96,8 +98,7 @@ static size_t compare_names(const struct comparison *c, const char *kind,
 
 bool comparison_uses_prefix(const json_t *cluster, const char *prefix)
 {
-    FOR_EACH_NAME(cluster, "phone", name)
-    {
+    for (const char *name = NULL; (name = next_name(cluster, "phone", name)) != NULL;) {
         if (slice_starts_with((struct slice){name, strlen(name)}, prefix))
             return true;
     }
@@ -108,8 +109,8 @@ static void print_prefixes(const struct comparison *c)
 {
     struct item_line line = {0};
 
-    FOR_EACH_NAME(c->cluster, "prefix", name)
-    {
+    for (const char *name = NULL;
+         (name = next_name(c->cluster, "prefix", name)) != NULL;) {
         if (*name == '\0' || site_prefix_valid(name))
             item_line_add(&line, "%s", *name != '\0' ? name : "none");
     }

@@ -167,7 +167,7 @@ bool merge_rename_begin(struct merge_rename *r, struct former_log *log,
 /* A mistyped key would be renamed. */
 static bool check_kept(const struct site_phones *phones)
 {
-    struct slice list = {phones->keep, phones->keep != NULL ? strlen(phones->keep) : 0};
+    const char *list = phones->keep;
     struct msg_text key;
 
     while (site_phones_next_kept(&list, &key))

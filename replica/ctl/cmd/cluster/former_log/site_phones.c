@@ -193,7 +193,7 @@ static struct msg_text with_prefix(const struct site_phones *phones, const char 
         snprintf(key, sizeof key, "%s%.*s", prefix, name.len, name.bytes);
     else if (result != SITE_PREFIX_ADDED)
         return name;
-    memcpy(buffer, key, len);
+    memcpy(buffer, key, strnlen(key, OF_MAX_BYTES));
     return (struct msg_text){buffer, (uint8_t)len};
 }
 
@@ -226,21 +226,23 @@ bool site_phones_has_prefix(const struct site_phone *phone, const char *prefix)
            slice_starts_with((struct slice){phone->name.bytes, phone->name.len}, prefix);
 }
 
-bool site_phones_next_kept(struct slice *list, struct msg_text *key)
+bool site_phones_next_kept(const char **list, struct msg_text *key)
 {
-    const size_t len = slice_find(*list, ",");
-    const struct slice item = slice_trim((struct slice){list->at, len});
+    struct slice item;
+    size_t len;
 
-    if (list->len == 0)
+    if (*list == NULL || **list == '\0')
         return false;
+    len = strcspn(*list, ",");
+    item = slice_trim((struct slice){*list, len});
     *key = (struct msg_text){item.at, (uint8_t)item.len};
-    *list = slice_from(*list, len + (len < list->len));
+    *list += len + ((*list)[len] == ',');
     return true;
 }
 
 static bool is_kept(const struct site_phones *phones, const struct site_phone *phone)
 {
-    struct slice list = {phones->keep, phones->keep != NULL ? strlen(phones->keep) : 0};
+    const char *list = phones->keep;
     struct msg_text key;
 
     while (site_phones_next_kept(&list, &key))

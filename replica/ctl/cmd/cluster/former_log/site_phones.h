@@ -73,8 +73,8 @@ bool site_phones_is_phone(const struct site_phones *phones, const char *prefix,
  * takes a call that the site's outbound rules have not seen. */
 bool site_phones_is_other_key(const struct site_phones *phones, const char *prefix,
                               const struct site_phone *phone);
-/* Takes the next item off a list such as `keep`. Returns false at its end. */
-bool site_phones_next_kept(struct slice *list, struct msg_text *key);
+/* Takes the next key off a list such as `keep`, which may be NULL. Returns false at its end. */
+bool site_phones_next_kept(const char **list, struct msg_text *key);
 /* Returns the name under which a merge carries this key, which may be in `buffer`. A phone that has
  * called with a prefix keeps its name. */
 struct msg_text site_phones_rename(const struct site_phones *phones, const char *prefix,
