@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from support.http_api import ApiTest, token
+from support.http_api import ApiTest, objects_in, token
 
 
 @pytest.mark.sanitized
@@ -31,6 +31,13 @@ class Users(ApiTest):
         self.ask_as("anna", 200, "GET", "/v1/today")
         self.assertEqual(re.findall(r"api: info: token (\S+) from", self.server.log()),
                          ["pbx/anna", "pbx/ben", "pbx/cleo", "pbx/dora", "pbx/eve"])
+
+    def test_the_description_offers_the_header_wherever_the_name_is_stored_or_returned(self):
+        header = {"$ref": "#/components/parameters/Tally-User"}
+        paths = self.ask(200, "GET", "/v1/openapi.json").json["paths"]
+        offered = {each.get("operationId") for each in objects_in(paths) if header in each.get("parameters", ())}
+        self.assertEqual(offered, {"getToken", "correct", "lockPhone", "unlockPhone", "setAllowance", "clearAllowance",
+                                   "checkOut", "undoCheckOut"})
 
     def test_the_name_is_one_word_of_limited_length_and_comes_only_from_the_header(self):
         names = [self.ask_as(user, 200, "GET", "/v1/token")["name"] for user in ("", "J\xf6rg M: undo", "x" * 200)]
