@@ -245,6 +245,8 @@ class ManualSetup(ModuleTest):
         self.assertIn("cannot represent", refusal("TALLY_LIMIT_1=carrier=30,of=x"))
         self.assertIn("invalid part", refusal("TALLY_FRAUD_CAP=10,per=day"))
         self.assertIn("Line 2 of", refusal(dialplan="[own]\nexten => s,1,Gosub(tally-night,s,1(1))\n"))
+        self.machine.write(main="[tally-rules]\n")
+        self.assertIn("Line 3 of", refusal(dialplan="[own]\n#include main.conf\nexten => s,1,Gosub(tally-night,s,1)\n"))
         self.machine.change(custom_destinations=[{"target": "tally-blacklist,s,1", "description": "Spam"}])
         self.assertIn('"Spam" calls', refusal())
 

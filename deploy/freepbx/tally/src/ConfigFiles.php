@@ -15,7 +15,8 @@ class ConfigFiles
      */
     public array $lines = [];
     private string $directory;
-    private string $section = '';
+    /** An included file starts in the section that was opened last. The including file continues in its own. */
+    private string $lastSection = '';
     /** @var array<string, true> */
     private array $visited = [];
 
@@ -27,13 +28,16 @@ class ConfigFiles
     /** @param string $section That in which the file is included. */
     public function read(string $name, string $section): void
     {
-        $this->section = $section;
+        $this->lastSection = $section;
         $this->follow($name);
     }
 
     private function follow(string $name): void
     {
-        foreach (glob($name[0] === '/' ? $name : "$this->directory/$name", GLOB_BRACE) ?: [] as $path) {
+        $pattern = $name[0] === '/' ? $name : "$this->directory/$name";
+        // glob() warns of a longer pattern, and FreePBX turns warnings into exceptions.
+        $paths = strlen($pattern) < PHP_MAXPATHLEN ? glob($pattern, GLOB_BRACE) : [];
+        foreach ($paths ?: [] as $path) {
             if (!isset($this->visited[$path]) && is_file($path) && is_readable($path)) {
                 $this->visited[$path] = true;
                 $this->readFile($path);
@@ -44,13 +48,14 @@ class ConfigFiles
     private function readFile(string $path): void
     {
         $depth = 0;
+        $section = $this->lastSection;
         foreach (explode("\n", preg_replace('/^\xef\xbb\xbf/', '', file_get_contents($path))) as $index => $raw) {
             $text = trim(self::removeComments($raw, $depth));
             if (preg_match('/^\[([^]]*)\]/', $text, $header)) {
-                $this->section = strtolower($header[1]);
+                $section = $this->lastSection = strtolower($header[1]);
             } elseif ($text !== '') {
                 preg_match('/^#(?:try)?include\s+["<]?([^">\0]+)/i', $text, $include);
-                $this->lines[] = ['path' => $path, 'number' => $index + 1, 'section' => $this->section, 'text' => $text,
+                $this->lines[] = ['path' => $path, 'number' => $index + 1, 'section' => $section, 'text' => $text,
                                   'included' => basename($include[1] ?? '')];
                 // Tally's own files are large, and have no settings.
                 if ($include && !preg_match('/^extensions_tally_freepbx\w*\.conf$/D', basename($include[1]))) {

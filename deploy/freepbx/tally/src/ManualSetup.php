@@ -31,10 +31,11 @@ class ManualSetup
         $files->read('extensions_custom.conf', '');
         $this->allLines = $files->lines;
 
-        $setting = '/^TALLY_(' . implode('|', Settings::RULES) . '|(?:LIMIT|MAX)_\d+)\s*=>?(.*)/';
+        $setting = '/^TALLY_(' . implode('|', Settings::RULES) . '|(?:LIMIT|MAX)_\d+)\s*(\+?)=>?(.*)/';
         foreach ($files->lines as $line) {
             if ($line['section'] === 'globals' && preg_match($setting, $line['text'], $found)) {
-                $this->globals[$found[1]] = Settings::normalize($found[2]);
+                [, $name, $append, $value] = $found;
+                $this->globals[$name] = Settings::normalize(($append ? $this->globals[$name] ?? '' : '') . $value);
                 $this->lines[] = $line;
             } elseif (in_array($line['included'], [self::TRUNK_FILE, self::OVERRIDE_FILE], true)) {
                 $this->lines[] = $line;
