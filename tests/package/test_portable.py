@@ -140,6 +140,7 @@ class Archive(PortableTest):
         self.assertRegex(machine.sh("tallyctl doctor", check=False), r"\nok +seccomp .*\nok +systemd .*\nok ")
         self.assertIn("OLDER SYSTEMS", machine.sh("man tallyd"))
         machine.sh("test -f /usr/share/doc/tally/index.md; test -f /usr/share/tally/extensions_tally_freepbx.conf")
+        machine.sh("test -f /usr/share/tally/freepbx/tally/module.xml && /usr/share/tally/freepbx/setup.sh --help")
 
         machine.write(CONF, "[node]\nstate = /var/lib/tally\n"
                             "[web]\nlisten = 127.0.0.1:8080\n[page lobby]\ntitle = Now serving\ncounter = hits\n")

@@ -70,6 +70,30 @@ class Setup(ServerTest):
         self.machine.setup("--remove")
         self.assertIn("[token crm]", self.conf.read_text())
 
+    def test_links_of_the_web_user_do_not_lead_to_changes_of_roots_files(self):
+        private = Path(self.folder, "private")
+        private.mkdir(0o755)
+        (private / "file").write_text("unchanged")
+        custom = self.machine.path("/etc/asterisk/extensions_custom.conf")
+        custom.symlink_to(private / "file")
+        self.assertIn("may not write", self.machine.setup("49", code=1))
+        custom.unlink()
+        (self.module.parent / "_cache").symlink_to(private)
+        self.assertIn("Permission denied", self.machine.setup("49", code=1))
+        self.assertEqual([(path.name, path.read_text()) for path in private.iterdir()], [("file", "unchanged")])
+
+    def test_it_works_through_the_links_of_the_portable_build(self):
+        home = "/usr/lib/tally-test/build"
+        run(*self.machine.enter, "sh", "-ec", f"""mkdir -m 755 {home}; ln -s build {home}/../current
+            mv /usr/share/tally /usr/bin/tallyctl {home}
+            ln -s {home}/../current/tally /usr/share/; ln -s {home}/../current/tallyctl /usr/bin/""")
+        self.server.start()
+        browser = Browser(self.machine.install())
+        self.assertEqual(browser.submit("tally").messages, "The rules are saved. Click Apply Config.")
+        self.assertIn("#tryinclude /usr/share/tally/extensions_tally_freepbx_module.conf",
+                      str(self.machine.apply_config()))
+        self.assertIn("up to date", run(*self.machine.enter, f"{home}/tally/freepbx/setup.sh", "--refresh").stdout)
+
     def test_an_upgrade_keeps_the_rights_and_a_failure_of_freepbx_keeps_the_old_module(self):
         self.server.start()
         self.assertEqual(self.machine.setup("--refresh"), "")
