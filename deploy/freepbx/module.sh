@@ -92,7 +92,7 @@ remove)
         log=$(fwconsole --no-interaction ma uninstall tally 2>&1) || :
         inspect || fail "FreePBX no longer starts:" "$report"
         [ "$state" = absent ] || fail "FreePBX has not uninstalled the module:" "$log"
-        printf '%s\n' "$log" | grep -i '^Warning: \|failed' || :
+        printf '%s\n' "$log" | grep -i '^Warning: \|failed\|: added ' || :
         echo "FreePBX: uninstalled the module Tally, and deleted its settings. Click Apply Config, which ends its rules."
     fi
     rm -rf "$current" "$new" "$old"

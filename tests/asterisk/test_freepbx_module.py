@@ -99,6 +99,17 @@ class Module(RulesTest):
         self.connects("102", "112")
         self.assertEqual(reported(self.node_, "minutes"), {})
 
+    def test_calls_that_freepbx_cannot_redirect_connect_after_an_uninstall_and_a_new_setup(self):
+        self.browser.add_destination("limit", "support", "1", then="from-internal,101,1")
+        self.browser.add_destination("blacklist", then="ext-tally,1,1")
+        self.assertIn("added the context ext-tally", self.machine.setup("--remove"))
+        former = "".join(self.machine.read("extensions_custom").partition("[ext-tally]")[1:])
+        self.apply_config(INBOUND + former)
+        self.assertEqual([self.office.from_outside("52").result() for _ in range(2)], [OK, OK])
+        self.machine.setup()
+        self.browser.add_destination("blacklist")
+        self.assertEqual(self.machine.evaluate("return array_keys($tally->pbx()->destinations->all());"), [3])
+
 
 @pytest.mark.long
 class ModuleOn16(Module):

@@ -34,8 +34,15 @@ class Tally extends \FreePBX_Helpers implements \BMO
 
     public function uninstall(): void
     {
-        foreach ($this->pbx()->destinations->bypassAll() as $user) {
-            out('Warning: ' . Tally\Html::text($user) . ' still leads to a destination of Tally. Choose another.');
+        $destinations = $this->pbx()->destinations;
+        try {
+            $destinations->leaveInDialplan();
+        } catch (Tally\Failure $failure) {
+            out("Warning: {$failure->getMessage()}, so calls to Tally's former destinations will end.");
+        }
+        foreach ($destinations->bypassAll() as $user) {
+            out('Warning: ' . Tally\Html::text($user) . ' still leads to a former destination of Tally, which FreePBX '
+                . 'will report as a bad destination. Choose another.');
         }
         (new Tally\Dashboard($this->pbx()))->clear();
     }

@@ -18,14 +18,17 @@ class Destinations
     /** The pattern of each kind's argument. That of trunk-destination is the trunk at which calls continue. */
     public const KINDS = ['limit' => '[\w.-]{1,64}=\d{1,9}', 'trunk-destination' => '', 'blacklist' => '',
                           'night' => '[\d*#+]{1,32}', 'last-agent' => '\d{1,4}', 'ticket' => '[\w.-]{1,55}'];
+    private const TARGET = '/^[\w.-]+,[\w*#${}.:+-]+,[\w-]+$/D';
 
     private object $freepbx;
     private object $store;
+    private FormerDestinations $former;
 
     public function __construct(object $freepbx, object $store)
     {
         $this->freepbx = $freepbx;
         $this->store = $store;
+        $this->former = new FormerDestinations($freepbx->Config->get('ASTETCDIR'));
     }
 
     public static function target(int $id): string
@@ -55,7 +58,7 @@ class Destinations
         if ($pattern === null || !preg_match("/^$pattern$/D", $destination['argument'])) {
             throw new Failure("\"$destination[argument]\" is invalid. The help of each field has an example.");
         }
-        if (!preg_match('/^[\w.-]+,[\w*#${}.:+-]+,[\w-]+$/D', $destination['next'])) {
+        if (!preg_match(self::TARGET, $destination['next'])) {
             throw new Failure('Choose where calls continue.');
         }
     }
@@ -77,7 +80,7 @@ class Destinations
             throw new Failure('Calls would return to this destination forever. Choose another place to continue.');
         }
         if ($id === null) {
-            $id = (int) $this->store->getConfig('last', self::IDS) + 1;
+            $id = max((int) $this->store->getConfig('last', self::IDS), $this->former->lastId()) + 1;
             $this->store->setConfig('last', (string) $id, self::IDS);
         }
         $this->put($id, $destination);
@@ -129,6 +132,15 @@ class Destinations
             $this->freepbx->Destinations->changeModuleDestination($path[0], end($path));
         }
         return $targets ? $this->usersOf($targets) : [];
+    }
+
+    /** Lets calls pass through the destinations after the module is gone. */
+    public function leaveInDialplan(): void
+    {
+        $targets = preg_grep(self::TARGET, array_map(fn (array $destination) => $destination['next'], $this->all()));
+        if ($targets) {
+            $this->former->add($targets);
+        }
     }
 
     /** @return string[] The target, and those after it up to the first of another module. */
