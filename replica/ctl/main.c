@@ -107,6 +107,9 @@ static enum ctl_exit reject_unknown_option(const struct ctl_command *command,
     char name[64];
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(word + 2, "="), word + 2);
+    if (command != NULL && strcmp(name, ctl_option_rows[CTL_OPT_PREFIX].name) == 0)
+        return ctl_usage_error("%s does not take --%s: only cluster join does",
+                               command->name, name);
     for (int i = 0; ctl_option_row(i) != NULL; i++)
         if (ctl_command_accepts(command, (enum ctl_option)i) &&
             suggest_is_typo(name, ctl_option_row(i)->name))

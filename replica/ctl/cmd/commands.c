@@ -240,6 +240,8 @@ void ctl_help(const struct ctl_command *command)
 {
     if (command == NULL) {
         print_usage();
+        /* The text exceeds stdio's buffer, so only now does errno have the cause of a failure. */
+        (void)ctl_out_broken();
         return;
     }
     printf("usage: tallyctl [OPTION]... %s%s%s\n", command->name,
