@@ -80,6 +80,7 @@ PHONE_OPERATIONS = [
     ("POST", "/v1/phone/check-out?phone=201", "minutes", "read write history"),
     ("POST", "/v1/phone/check-out/undo?phone=201", "minutes", "read write history correct"),
     ("GET", "/v1/phone/stays?phone=201", "minutes", "read history"),
+    ("GET", "/v1/bill", "minutes", "read history"),
     ("GET", "/v1/statements/{name}?of=201&stay=this", "minutes", "read history"),
 ]
 RIGHTS = ("count", "read", "write", "history", "correct")
@@ -319,6 +320,8 @@ class Access(ApiTest):
             tokens += token(f"for-{number}", **dict.fromkeys(rights.split(), name))
         self.start(tokens)
         for number, (method, template, name, rights) in enumerate(PHONE_OPERATIONS):
+            if number % 8 == 7:
+                self.reload(tokens)  # A new API process has seen no failed logins.
             refused = ["other", *(f"no-{right}" for right in rights.split())]
             for user, code in ({"nobody": 401} | dict.fromkeys(refused, 403) | {f"for-{number}": 200}).items():
                 self.ask(code, method, template.format(name=name), secret=f"secret-of-{user}", key="1")

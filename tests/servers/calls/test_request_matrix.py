@@ -309,6 +309,7 @@ OTHER_COMMAND_OPTIONS = {
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
              "extra-keys date-order prepend keys max-delete sheet encoding",
     "peers": "format", "restore": "key new-key skip counter", "retire": "undo reason", "set": "reason",
+    "gaps": "dismiss format",
     "status": "verbose", "token": "lan address", "top": "", "verify": "", "version": "", "votes": "format",
     "watch": "from limit events run"}
 OTHER_ROUTES = {"GET /v1/reports/{name}", "GET /v1/events", "GET /v1/usage", "POST /v1/corrections/{name}",

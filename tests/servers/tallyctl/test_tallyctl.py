@@ -436,7 +436,7 @@ class Usage(ServerTest):
         for name in commands():
             text = run(TALLYCTL, name, "--help").stdout.partition("Global options")[0]
             own = set(re.findall(r"(?m)^  (?:-\w, |    )(--[a-z-]+)", text))
-            others = sorted(every - general - own)
+            others = sorted(option for option in every - general if not any(each.startswith(option) for each in own))
             for option in others if LONG else random.sample(others, min(5, len(others))):
                 done = run(TALLYCTL, name, f"{option}=1", check=False)
                 if "takes no value" in done.stderr:
