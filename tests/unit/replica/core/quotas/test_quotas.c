@@ -173,7 +173,8 @@ static void compact_and_reload(void)
     cr_assert(quota_index_clear(index, SIZE_MAX));
     *index = (struct quota_index){.quotas = NULL};
     while (ordered_map_next(map_of(core), at.key, at.key_len, &at))
-        cr_assert(quota_index_changed(index, map_of(core), at.key, at.key_len, true));
+        if (quota_is_key(at.key, at.key_len))
+            cr_assert(quota_index_changed(index, map_of(core), at.key, at.key_len, true));
     cr_assert(quota_index_decoded(index));
 }
 
