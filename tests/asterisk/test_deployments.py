@@ -61,7 +61,7 @@ class DeploymentTest(LanTest):
             dialed = [each["DestChannel"] for each in ami.find("DialBegin", DialString=dial_string)]
             return any(ami.find("BridgeEnter", BridgeUniqueid=each["BridgeUniqueid"], BridgeNumChannels="2")
                        for channel in dialed[-1:] for each in ami.find("BridgeEnter", Channel=channel))
-        eventually(lambda: time.sleep(0.05) or any(is_bridged(pbx.ami) for pbx in self.pbxs), 40,
+        eventually(lambda: any(is_bridged(pbx.ami) for pbx in self.pbxs), 40,
                    f"{dial_string} is connected")
 
     def talk(self, phone, payer=None, **options):
@@ -77,7 +77,7 @@ class DeploymentTest(LanTest):
         ledger = self.ledger()
         for node in nodes:
             try:
-                eventually(lambda: time.sleep(0.2) or reported(node, "minutes") == ledger, 60, "the bill is complete")
+                eventually(lambda: reported(node, "minutes") == ledger, 60, "the bill is complete")
             except AssertionError:
                 self.assertEqual(reported(node, "minutes"), ledger)
 
@@ -124,12 +124,11 @@ exten => 500,1,Gosub(tally-request,s,1("recall,blacklist,of=agi_callerid"))
         self.wait_slots_free()
 
     def wait_slots_free(self):
-        eventually(lambda: time.sleep(0.2) or not in_use(self.new.node, "trunk1"), 60, "the trunk's slots are free")
+        eventually(lambda: not in_use(self.new.node, "trunk1"), 60, "the trunk's slots are free")
 
     def wait_active(self, pbx):
         """Waits until the phones' packets for the floating address go to that machine."""
         def is_reached():
-            time.sleep(0.2)
             with pbx.host.namespace:
                 link, = json.loads(run("ip", "-j", "address", "show", "eth0").stdout)
             cached = self.lan.run("ip", "neighbour", "show", self.floating).stdout
@@ -179,7 +178,7 @@ exten => 500,1,Gosub(tally-request,s,1("recall,blacklist,of=agi_callerid"))
         self.assertEqual((in_use(self.new.node, "trunk1"), at_carrier.ended), (1, None))
         self.old.wait_idle()
         self.wait_slots_free()
-        eventually(lambda: time.sleep(0.2) or reported(self.new.node, "minutes") == {"201": 1, "202": 1}, 60, "a bill")
+        eventually(lambda: reported(self.new.node, "minutes") == {"201": 1, "202": 1}, 60, "a bill")
 
     def check_power_cut(self, ticket):
         lost = [self.talk("202") for _ in range(2)]
@@ -330,7 +329,7 @@ include => proxy-users
         """Makes an attended transfer, after which Asterisk ends the user's second call and keeps the carrier's."""
         second, at_carrier = self.talk(user, payer=user)
         first.transfer(second.number, second)
-        eventually(lambda: time.sleep(0.05) or second.ended, 20, "the transfer succeeds")
+        eventually(lambda: second.ended, 20, "the transfer succeeds")
         self.assertIsNone(at_carrier.ended)
 
     def prompts(self):
