@@ -6,15 +6,21 @@
 
 #define SPACE " \t\r\n"
 
-/* In a form, @ is a name and ? an optional list of columns. Each form is long enough that a
- * key such as "Insert coin" or "Drop table 4" does not match. */
+/* In a form, @ is a name and ? an optional list of columns. A keyword in uppercase matches only
+ * in uppercase, as tools write it, because "Merge lane using (old)" may be a key. */
 enum { FORM_WORDS = 6 };
 static const char *const forms[][FORM_WORDS] = {
-    {"INSERT", "@", "?", "VALUES", "("},        {"INSERT", "INTO", "@", "?", "SELECT"},
-    {"INSERT", "INTO", "@", "?", "OVERRIDING"}, {"INSERT", "@", "SET", "@", "="},
-    {"REPLACE", "@", "?", "VALUES", "("},       {"UPDATE", "@", "SET", "@", "="},
-    {"UPDATE", "OR", "INSERT", "INTO"},         {"MERGE", "@", "USING", "("},
-    {"MERGE", "@", "@", "USING", "("},          {"COPY", "@", "?", "FROM", "STDIN"},
+    {"insert", "into", "@", "?", "values", "("},
+    {"replace", "into", "@", "?", "values", "("},
+    {"INSERT", "@", "?", "VALUES", "("},
+    {"INSERT", "INTO", "@", "?", "SELECT"},
+    {"INSERT", "INTO", "@", "?", "OVERRIDING"},
+    {"INSERT", "@", "SET", "@", "="},
+    {"UPDATE", "@", "SET", "@", "="},
+    {"UPDATE", "OR", "INSERT", "INTO"},
+    {"MERGE", "@", "USING", "("},
+    {"MERGE", "@", "@", "USING", "("},
+    {"COPY", "@", "?", "FROM", "stdin"},
     {"CREATE", "TABLE", "@", "(", "@", "@"},
 };
 
@@ -70,18 +76,19 @@ static bool take(struct slice *text, const char *expected)
             *text = skip_past(*text, ")");
         return true;
     }
-    if (*expected == '@') {
-        do
-            word = take_word(text);
-        while (is_modifier(word));
-        return word.len > 0;
+    if (*expected == '(' || *expected == '=') {
+        if (!slice_starts_with(*text, expected))
+            return false;
+        *text = slice_from(*text, 1);
+        return true;
     }
-    if (!slice_starts_with(*text, expected))
-        return false;
-    if (*expected != '(' && *expected != '=')
-        return slice_equals(take_word(text), expected);
-    *text = slice_from(*text, 1);
-    return true;
+    do
+        word = take_word(text);
+    while (is_modifier(word) && !slice_equals(word, expected));
+    if (*expected == '@')
+        return word.len > 0;
+    return slice_equals(word, expected) &&
+           (*expected >= 'a' || memcmp(word.at, expected, word.len) == 0);
 }
 
 static bool starts_with_statement(struct slice text)
@@ -93,6 +100,8 @@ static bool starts_with_statement(struct slice text)
         struct slice rest = text;
         size_t n = 0;
 
+        if (!slice_starts_with(text, forms[i][0]))
+            continue;
         while (n < FORM_WORDS && forms[i][n] != NULL && take(&rest, forms[i][n]))
             n++;
         if (n == FORM_WORDS || forms[i][n] == NULL)

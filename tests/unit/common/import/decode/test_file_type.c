@@ -48,7 +48,8 @@ Test(file_type, sql_is_recognized_whichever_tool_wrote_it)
         "--\nSET row_security = off;\nCOPY public.b (n, r) FROM stdin;\n2125550100\tspam\n\\.\n",
         "REM INSERTING into B\nSET DEFINE OFF;\nInsert into B (N) values ('1');",
         "BEGIN;\nINSERT OR REPLACE INTO \"b\" VALUES('1');",
-        "create table if not exists b(n text);",
+        "CREATE TABLE IF NOT EXISTS b(n text);",
+        "create table b(n text);\ninsert or ignore into b values ('1');",
         "START TRANSACTION;\nUPDATE `b` SET `n` = '1' WHERE `id` = 1;",
         "MERGE INTO b AS t\nUSING (SELECT '1') AS s",
         "--\nINSERT INTO public.b (id, n) OVERRIDING SYSTEM VALUE VALUES (1, '1');",
@@ -76,6 +77,11 @@ Test(file_type, a_list_may_have_words_and_values_of_sql)
         "Insert Coin\nSelect Comfort\n",
         "insert\t1\nselect\t2\n",
         "replace\tREPLACE INTO b VALUES (1)\n",
+        "Merge lane using (old),1\nmerge into left lane using (new),2\n",
+        "Insert coin values (old),1\nReplace default values (2026),2\n",
+        "Create table four (large terrace),1\nCopy file from stdin,2\n",
+        "Update phone set volume=3\nInsert into slot\nSelect language\n",
+        "REPLACE\tREPLACE INTO b VALUES (1)\nUPDATE\tUPDATE b SET n = 1\n",
         "/* never closed\nINSERT",
     };
 
