@@ -6,6 +6,7 @@ import {gapTexts, warningsOf} from "./history_series.js";
 import {readLocks, showLocks} from "./locks.js";
 import {searchPhones} from "./phone_search.js";
 import {markLocks, updateFullRows} from "./quota_marks.js";
+import {showRelevant} from "./relevance.js";
 import {VERDICTS} from "./status.js";
 import {latestToday, maySeeToday} from "./today.js";
 import {isBookkeeping, trunkRow, trunksOf} from "./trunks.js";
@@ -82,6 +83,8 @@ export function showStatus({node, version, numbers, verdict, peers, problems, no
  * @param {string} empty The text if there are no items. @param {number} shown
  */
 function showPanel(selector, items, createRow, empty, shown) {
+    if (items.length > 0)
+        showRelevant($(selector).dataset.needs);
     renderRows($(selector), items.slice(0, shown), createRow);
     setText($(`${selector} > .hint`), items.length === 0 ? empty
         : items.length > shown ? `${shown} of ${items.length.toLocaleString()} are shown.` : "");

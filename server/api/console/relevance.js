@@ -3,7 +3,7 @@
 //
 // A right is granted on a name, whatever is stored under it. A name is therefore taken to be of the kinds that the node
 // and the outbound rules use it for, and of any kind if it is a pattern or has no use yet.
-import {listAll, may, request, session} from "./api.js";
+import {listAll, request, session} from "./api.js";
 import {MANUAL_LOCK_NOTE} from "./locks.js";
 import {isSwitch} from "./notes.js";
 import {CALLS_QUOTA, LOCK_QUOTA, MINUTES_QUOTA, PREPAID_QUOTA} from "./quota_totals.js";
@@ -12,7 +12,6 @@ import {BOOKKEEPING_LIMITS} from "./trunks.js";
 /** @typedef {[name: string, kind: string]} Use */
 
 const KINDS = ["counter", "note", "switch", "limit", "quota", "phone"];
-const NAMES_MAX = 100; // in one request
 /**
  * The kind "phone" is for what only the pages of phones show. "barred" is the manual's name for TALLY_BARRED's list.
  * @type {Use[]}
@@ -22,30 +21,35 @@ const USES_OF_RULES = [
     [MANUAL_LOCK_NOTE, "phone"], ["barred", "note"],
     ...BOOKKEEPING_LIMITS.map(name => /** @type {Use} */ ([name, "phone"]))];
 
-/** Returns what the node stores under these names. @param {string[]} names @returns {Promise<Use[]>} */
-async function fetchUses(names) {
-    const [{counters}, {limits, quotas}, notes] = await Promise.all([
-        request("GET", "counters", {names: names.join()}), request("GET", "usage"),
-        listAll("notes", {distinct: true}, new AbortController().signal)]);
+/** Returns what the node stores under the names that the token may read. @returns {Promise<Use[]>} */
+async function fetchUses() {
+    const {signal} = new AbortController();
+    const [counters, {limits, quotas}, notes] = await Promise.all([
+        listAll("counters", {}, signal), request("GET", "usage"), listAll("notes", {distinct: true}, signal)]);
     /** @param {any[]} items @param {string} kind @returns {Use[]} */
     const uses = (items, kind) => items.map(({name, internal}) => [name, internal ? "phone" : kind]);
 
-    return [...uses(counters.filter((/** @type {{total: number}} */ counter) => counter.total !== 0), "counter"),
-            ...uses(limits, "limit"), ...uses(quotas, "quota"), ...uses(notes, "note"),
+    return [...uses(counters, "counter"), ...uses(limits, "limit"), ...uses(quotas, "quota"), ...uses(notes, "note"),
             ...uses(notes.filter(isSwitch), "switch")];
 }
 
 /** Returns no uses if they cannot be determined, so that every name then counts as any kind. */
 async function knownUses() {
-    const {read, write, correct} = session.token;
-    const names = [...new Set([...read, ...write, ...correct])]
-        .filter(name => !name.endsWith("*") && may("read", name));
+    const {read} = session.token;
 
-    if (names.length === 0)
+    // A pattern counts as any kind, and its listings may be long.
+    if (read.length === 0 || read.some(name => name.endsWith("*")))
         return USES_OF_RULES;
-    if (names.length > NAMES_MAX)
-        return [];
-    return fetchUses(names).then(uses => [...USES_OF_RULES, ...uses], () => []);
+    return fetchUses().then(uses => [...USES_OF_RULES, ...uses], () => []);
+}
+
+/**
+ * Shows the tabs and panels of a use that was unknown at sign-in, such as a limit without a call since a restart.
+ * @param {string} need One right, as in data-needs. A list of several matches nothing.
+ */
+export function showRelevant(need) {
+    for (const each of document.querySelectorAll(`.irrelevant[data-needs~="${need}"]`))
+        each.classList.remove("irrelevant");
 }
 
 /** @param {boolean} seesNodes The token has the right nodes = read. */

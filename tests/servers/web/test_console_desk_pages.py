@@ -4,7 +4,7 @@ import re
 
 from support.browser import PHONE
 from support.hotel_console import CAPPED, PREPAID, HotelConsoleTest
-from support.http_api import token
+from support.http_api import token, wait_serving
 from support.limit_callers import LimitCall
 from support.phones import dial_out
 
@@ -13,7 +13,8 @@ DESK_TABS = "Overview", "Phones", "Lists", "Quotas", "Activity"
 
 
 class DeskPages(HotelConsoleTest):
-    tokens = token("lists", read="blacklist night", write="blacklist night")
+    tokens = (token("lists", read="blacklist night", write="blacklist night") +
+              token("trunk", read="outbound", history="outbound"))
 
     def lock_for_fraud(self):
         self.assertEqual([dial_out(self.server, "302", FRAUD) for _ in range(2)], ["allowed", "locked"])
@@ -80,6 +81,21 @@ class DeskPages(HotelConsoleTest):
         self.addCleanup(LimitCall(self.server, "outbound=10").end)
         self.visit("overview", secret="secret-of-reception")
         self.wait("nav a", lambda texts: len(texts) == 9)
+
+    def test_a_counter_at_0_keeps_its_tab_if_a_quota_has_its_name(self):
+        self.dial("outbound")
+        self.server.ctl("set", "outbound", "0", "--reason", "new day")
+        self.visit("phones", secret="secret-of-reception")
+        self.assertIn("Counters", self.texts("nav a"))
+
+    def test_an_idle_limit_is_shown_after_a_restart_if_a_quota_has_its_name(self):
+        LimitCall(self.server, "outbound=10").end()
+        self.server.stop()
+        self.server.start()
+        wait_serving(self.port)
+        self.visit("overview", secret="secret-of-trunk")
+        self.wait_text("#trunks", "Today: 1 call")
+        self.assertIn("Limits", self.texts("nav a"))
 
     def test_the_last_stay_is_still_there_when_the_clerk_returns(self):
         self.talk(7)
