@@ -102,6 +102,44 @@ class Rules(ModuleTest):
         self.browser.submit("trunks", action="addtrunk", trunk_name="third", next_id="3", tally_max="2", tally_name="a")
         self.assertLessEqual({"FRAUD_CAP": "10,for=1h,route=deleted", "LIMIT_3": "a=2"}.items(), self.globals().items())
 
+    def replace_last_trunk_and_route(self):
+        """Their successors have the same IDs and names."""
+        self.machine.change(trunks=STATE["trunks"][:-1], routes=STATE["routes"][:-1])
+        self.browser.open("routing")
+        self.machine.change(trunks=STATE["trunks"], routes=STATE["routes"])
+
+    def test_an_open_form_does_not_choose_the_successor_of_a_deleted_route(self):
+        stale = self.browser.open("tally")
+        self.replace_last_trunk_and_route()
+        for field in "free_routes", "fraud_routes":
+            page = self.rules(page=stale, fraud_max="10", **{"fraud_routes": ["2"], field: ["2", "3"]})
+            self.assertIn("route that you chose has been deleted", page.messages)
+            self.assertEqual((self.globals(), page.fields[f"{field}[]"]), ({}, ["2"]))
+        self.rules(page=page, fraud_routes=["3"])
+        self.assertEqual(self.globals()["FRAUD_CAP"], "10,for=1h,route=3")
+
+    def test_an_open_form_does_not_choose_the_successor_of_a_deleted_trunk(self):
+        for kind, field, choice in ("trunk-destination", "trunk", "2"), ("blacklist", "Any0", "ext-trunk,2,1"):
+            form = f"tally&view=destination&kind={kind}"
+            stale = self.browser.open(form)
+            self.replace_last_trunk_and_route()
+            page = self.browser.submit(form, stale, name="Spare", **{field: choice})
+            self.assertNotIn("ext-trunk,2,1", str(self.machine.apply_config()))
+            self.assertIn("trunk that you chose has been deleted", page.messages)
+            self.assertEqual(page.fields[field], "")
+            self.browser.submit(form, page, **{field: choice})
+            self.assertIn("ext-trunk,2,1", str(self.machine.apply_config()))
+
+    def test_an_open_form_is_saved_after_its_choice_is_renamed_and_others_are_replaced(self):
+        form = "tally&view=destination&kind=trunk-destination"
+        rules, destination = self.browser.open("tally"), self.browser.open(form)
+        self.replace_last_trunk_and_route()
+        self.machine.change(**{kind: [row | {"name": "new"} for row in STATE[kind]] for kind in ("trunks", "routes")})
+        for cap in {"fraud_routes": ["3"]}, {"fraud_max": "10", "fraud_routes": ["3", "all"]}:
+            self.assertIn("rules are saved", self.rules(page=rules, free_routes=["2"], **cap).messages)
+        self.browser.submit(form, destination, name="Carrier", trunk="1")
+        self.assertIn("ext-trunk,1,1", str(self.machine.apply_config()))
+
     def test_a_destination_can_be_edited_but_not_into_a_loop_and_not_deleted_while_in_use(self):
         first = "tally&view=destination&id=1"
         self.browser.add_destination("limit", "support", "10")

@@ -69,7 +69,11 @@ class DestinationForm
         }
         [$title, $effect, $fields] = self::KINDS[$kind];
         $destination = $isUnsaved ? self::posted($kind) : $stored ?? ['name' => '', 'argument' => '', 'next' => ''];
-        $html = Html::field(
+        $generations = $this->pbx->trunkGenerations;
+        if ($isUnsaved && in_array(Destinations::trunkOf($destination['next']), $generations->newerThanForm(), true)) {
+            $destination['next'] = '';
+        }
+        $html = $generations->renderField() . Html::field(
             'name',
             'Name',
             Html::input('name', $destination['name'], ['required' => true]),
@@ -116,7 +120,9 @@ class DestinationForm
         if (!isset(self::KINDS[$kind]) || ($id !== '' && !$stored)) {
             throw new Failure('This destination does not exist.');
         }
-        $this->pbx->destinations->save($stored ? (int) $id : null, self::posted($kind));
+        $destination = self::posted($kind);
+        $this->pbx->trunkGenerations->check([Destinations::trunkOf($destination['next'])]);
+        $this->pbx->destinations->save($stored ? (int) $id : null, $destination);
         $this->pbx->forgetDeleted();
     }
 

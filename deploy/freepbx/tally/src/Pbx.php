@@ -15,6 +15,8 @@ class Pbx
     public object $store;
     public Settings $settings;
     public Destinations $destinations;
+    public Generations $trunkGenerations;
+    public Generations $routeGenerations;
     public Node $node;
 
     public function __construct(object $freepbx, object $store)
@@ -23,6 +25,8 @@ class Pbx
         $this->store = $store;
         $this->settings = new Settings($store);
         $this->destinations = new Destinations($freepbx, $store);
+        $this->trunkGenerations = new Generations($store, 'trunk');
+        $this->routeGenerations = new Generations($store, 'route');
         $this->node = new Node();
     }
 
@@ -69,13 +73,17 @@ class Pbx
     public function forgetDeleted(): void
     {
         $trunks = array_keys($this->trunks());
+        $routes = array_keys($this->routes());
+        $this->routeGenerations->update($routes);
         $this->renumberTrunks(array_combine($trunks, $trunks));
-        $this->settings->keepRoutes(array_map('strval', array_keys($this->routes())));
+        $this->settings->keepRoutes(array_map('strval', $routes));
     }
 
     /** @param array<int, int> $newIds The new ID of each trunk by its old one. Any other trunk has been deleted. */
     public function renumberTrunks(array $newIds): void
     {
+        $unmoved = array_filter($newIds, fn (int $new, int $old) => $new === $old, ARRAY_FILTER_USE_BOTH);
+        $this->trunkGenerations->update($unmoved);
         $this->settings->renumberTrunks($newIds);
         $this->destinations->renumberTrunks($newIds);
     }

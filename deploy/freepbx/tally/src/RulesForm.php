@@ -32,6 +32,8 @@ class RulesForm
             throw new Failure('Choose the routes of the fraud cap, usually those for calls abroad.');
         }
         $cap->routes = in_array(self::ALL_ROUTES, $cap->routes, true) ? [] : $cap->routes;
+        $capped = $cap->max === '' ? [] : $cap->routes;
+        $this->pbx->routeGenerations->check([...Request::texts('free_routes'), ...$capped]);
         $values['FRAUD_CAP'] = FraudCap::parse($cap->format())->format();
         if (!preg_match('/^([a-z][a-z0-9]{0,13}-)?$/D', $values['SITE'])) {
             throw new Failure("The site's prefix has up to 14 lower-case letters and digits, starts with a letter, "
@@ -58,6 +60,9 @@ class RulesForm
         $settings = $this->pbx->settings;
         if ($this->isUnsaved) {
             [$values, $cap] = [self::postedValues(), self::postedCap()];
+            $reused = $this->pbx->routeGenerations->newerThanForm();
+            $values['FREE_ROUTES'] = implode(',', array_diff(Request::texts('free_routes'), $reused));
+            $cap->routes = array_diff($cap->routes, $reused);
         } else {
             // A first submission with the suggested values counts each extension's minutes, and refuses no call.
             $values = ($settings->isSubmitted() ? [] : ['MONTHLY_MINUTES' => 'unlimited']) + $settings->globals();
@@ -78,7 +83,7 @@ class RulesForm
             . 'Calls on an Emergency route are never refused, counted or cut off. Prepaid and locks are on each '
             . "extension's page, and limits on each trunk's.");
         $html .= $this->renderCaps($values) . $this->renderFraudCap($cap) . self::renderOthers($values)
-            . $this->renderForwardCodes();
+            . $this->renderForwardCodes() . $this->pbx->routeGenerations->renderField();
         return '<h2>Outbound rules</h2>' . Html::form('rules', $html, $this->unconfirmed ? 'Submit Anyway' : 'Submit');
     }
 
