@@ -18,6 +18,7 @@ import {loadVotes} from "./votes.js";
 const SCAN_MS = 10000; // interval for the views that make the node scan a table
 const TABS_PER_ROW = 5; // on a narrow screen
 const SCAN_PAUSE = 20; // After a slow scan, the pause is this many times as long as the scan.
+const FREEPBX_PROXY = "/modules/tally/console/index.php/"; // the path of the console in the FreePBX module
 
 /**
  * A view that is not live shows when it was loaded. One without `pollMs` reads the log, which is so costly that only
@@ -167,6 +168,11 @@ $("#warning button").onclick = () => warn("");
 addEventListener("hashchange", () => showError($("#switch-failure"), ""));
 onSubmit($("#sign-in form"), () => signIn($("#secret").value.trim()));
 $("#sign-out").onclick = () => signOut("");
+// Behind the module's proxy, the login belongs to FreePBX, and the user has no token to sign in with.
+if (location.pathname.endsWith(FREEPBX_PROXY)) {
+    $("#sign-out").textContent = "Back to FreePBX";
+    $("#sign-out").onclick = () => location.assign(location.pathname.replace(FREEPBX_PROXY, "/config.php"));
+}
 session.onRejected = () => sessionStorage.removeItem("token");
 
 const saved = sessionStorage.getItem("token");

@@ -9,7 +9,7 @@ session_start();
 require '/etc/freepbx.conf';
 define('FREEPBX_IS_AUTH', true);
 
-$display = $_GET['display'];
+$display = $_GET['display'] ?? exit("FreePBX's dashboard");
 if ($display === 'login') {
     $user = $_SESSION['AMP_user'] = new ampuser();
     [$user->username, $user->sections] = [$_GET['user'], explode(',', $_GET['sections'])];
