@@ -28,7 +28,8 @@ prepare_chunk(struct backfill *b, struct partner *partner, struct backfill_query
     struct survey *s = &b->survey;
     enum err err;
 
-    if (!b->view.is_settled || !b->view.has_recorded_gaps || s->has_failed)
+    if (!b->view.is_settled || s->has_failed ||
+        (!b->view.has_recorded_gaps && !MUTANT(fetch_send_unsettled)))
         return BACKFILL_LATER;
     if (!s->needs_whole_log)
         survey_request(s, true);

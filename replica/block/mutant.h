@@ -398,7 +398,19 @@
     X(fetch_ignore_own_size, "fetched files may take all of keep-size")                \
     X(fetch_expired, "a node fetches history that it has expired")                     \
     X(fetch_never_erase, "erase-history leaves fetched files")                         \
-    X(fetch_erase_by_wall, "fetched files are erased by the wall clock")
+    X(fetch_erase_by_wall, "fetched files are erased by the wall clock")               \
+    X(fetch_send_unsettled, "a node sends history before its gaps are final")          \
+    X(gaps_share_unrecorded, "a node shares its gaps before recording its join's")     \
+    X(gaps_share_restoring, "a node shares a gap that it may still close")             \
+    X(gaps_share_outdated, "a node does not share the gaps that it just learned")      \
+    X(gaps_learn_outdated, "a list is learned although another was announced")         \
+    X(gaps_request_once, "a lost request for a peer's gaps is not repeated")           \
+    X(gaps_forget_pending, "a restart forgets whose gaps are yet to be learned")       \
+    X(gaps_trust_stamp, "a stamp that a crash left without its time is trusted")       \
+    X(gaps_finish_early, "a peer's stamp is deleted before its gaps are stored")       \
+    X(gaps_ignore_failure, "gaps that could not be stored count as learned")           \
+    X(gaps_hide_arriving, "a node counts as complete while it waits for gaps")         \
+    X(gaps_keep_arriving, "a crash after learning leaves the node incomplete")
 
 #define MUTANTS(X)     \
     NODE_MUTANTS(X)    \

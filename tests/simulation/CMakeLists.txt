@@ -1,6 +1,6 @@
 # The simulator. Its copy of what it tests is compiled with mutants (replica/block/mutant.h),
 # which are all off unless one is asked for.
-set(tested block/*.c tables/*.c core/*.c disk/listing.c log/*.c node/*.c dir/gap_list.c backfill/*.c
+set(tested block/*.c tables/*.c core/*.c disk/listing.c log/*.c node/*.c dir/gap_list.c backfill/*.c cluster/gap_exchange.c
     link/*.c peers/*.c membership/*.c etcd_warden/plan*.c etcd_warden/member_status.c phones/check_out.c phones/phone_store.c
     state/request_completion.c state/request_scope.c state/pending_worker_requests.c state/write_queue.c)
 list(TRANSFORM tested PREPEND ${CMAKE_SOURCE_DIR}/replica/)
@@ -37,6 +37,10 @@ add_executable(sim main.c pool.c ${sources}
     ${CMAKE_SOURCE_DIR}/tests/lib/memory_disk.c ${CMAKE_SOURCE_DIR}/tests/lib/unfinished_file.c)
 target_link_libraries(sim PRIVATE sim_store tally_replica_mutants tally_common PkgConfig::SODIUM)
 target_link_options(sim PRIVATE LINKER:--wrap=wal_room,--wrap=wal_has_room,--wrap=node_short) # cluster/exhausted_log.c
+foreach(function gap_stamp_read gap_stamp_write unlink gap_file_load gap_file_put gap_files_add_shared
+        gap_link_announce gap_link_peers gap_link_send)
+    target_link_options(sim PRIVATE LINKER:--wrap=${function}) # fetch/gap_host.c
+endforeach()
 
 # What no tallyd does, for tests of servers.
 add_executable(resume ${CMAKE_SOURCE_DIR}/tests/faults/resume.c mutants.c)

@@ -34,7 +34,7 @@ static const char usage[] =
     "  --joins         machines that invite, join and remove each other, and begin etcd anew\n"
     "  --quiet         60 days of one quiet node with erase-history, downtime and wrong clocks\n"
     "  --stays         a year of one hotel room, with concurrent and interrupted check-outs\n"
-    "  --fetch         40 days of four nodes that fetch the history that they have skipped\n"
+    "  --fetch         40 days of four nodes that fetch skipped history, and exchange their gaps\n"
     "Options:\n"
     "  --step N        take every Nth seed of the range. The clusters of 1, 4, 7 and so on have an\n"
     "                  etcd if they have several nodes: --seeds 1..30000 --step 3\n"

@@ -1,5 +1,6 @@
 /* tests/simulation/fetch/fetch.c: `sim --fetch`. Weeks of replacements, rollbacks, late backlogs,
- * expiry, damage and changed limits, each of which may interrupt a fetch. */
+ * expiry, damage and changed limits, each of which may interrupt a fetch. A second cluster then
+ * exchanges gaps, through joins, restores and crashes. */
 #include "tests/simulation/fetch/world.h"
 
 #include <inttypes.h>
@@ -26,8 +27,11 @@ static struct node_time clock_of(const struct machine *m)
 
 static void take_turn(struct machine *m)
 {
-    struct backfill_view view = m->view;
+    struct backfill_view view;
 
+    if (m->world->exchanges_gaps)
+        gap_host_turn(m);
+    view = m->view;
     view.peers = 0;
     for (size_t i = 0; i < MACHINES && !m->is_cut_off; i++) {
         const struct machine *peer = &m->world->machine[i];
@@ -49,8 +53,11 @@ static void deliver(struct world *w, size_t index)
 
     w->packet[index] = w->packet[--w->packets];
     w->sender = packet.from;
-    backfill_receive(packet.to->backfill, &packet.from->key.public,
-                     reader_of(packet.bytes, packet.len), clock_of(packet.to));
+    if (packet.type == LINK_GAPS)
+        gap_host_receive(&packet);
+    else
+        backfill_receive(packet.to->backfill, &packet.from->key.public,
+                         reader_of(packet.bytes, packet.len), clock_of(packet.to));
     w->sender = NULL;
     free(packet.bytes);
     packet.to->due_ms = 0;
@@ -83,12 +90,6 @@ static void run_for(struct world *w, uint64_t length_ms)
 }
 
 /* ---- events ---- */
-
-static void restart(struct machine *m)
-{
-    machine_stop(m);
-    machine_start(m);
-}
 
 static void replicate(struct machine *m, const struct machine *from)
 {
@@ -135,7 +136,7 @@ static void damage_file(struct machine *m)
             memory_disk_delete(m->now.disk, name);
         } else {
             memory_disk_flip(m->now.disk, name, rng_below(rng, size));
-            restart(m);
+            machine_restart(m);
         }
     }
     disk_listing_free(&listing);
@@ -157,16 +158,10 @@ static void change_conditions(struct machine *m, bool is_calm)
                         : AMPLE_BYTES;
 }
 
-static void run_event(struct world *w)
+static void run_fetch_event(struct machine *m, struct machine *peer, uint64_t draw)
 {
-    const size_t index = (size_t)rng_below(&w->rng, MACHINES);
-    struct machine
-        *m = &w->machine[index],
-        *peer = &w->machine[(index + rng_between(&w->rng, 1, MACHINES - 1)) % MACHINES];
-    const uint64_t draw = rng_below(&w->rng, 100);
-
     if (draw < 35) {
-        for (uint64_t blocks = rng_wide(&w->rng, 1, 30); blocks > 0; blocks--)
+        for (uint64_t blocks = rng_wide(&m->world->rng, 1, 30); blocks > 0; blocks--)
             machine_write(m);
     } else if (draw < 55) {
         replicate(m, peer);
@@ -179,7 +174,7 @@ static void run_event(struct world *w)
         m->saved = m->now;
         m->saved.disk = memory_disk_copy(m->now.disk);
     } else if (draw < 78) {
-        restart(m);
+        machine_restart(m);
     } else if (draw < 85) {
         machine_end_segment(m);
     } else if (draw < 88) {
@@ -189,6 +184,57 @@ static void run_event(struct world *w)
     } else {
         change_conditions(m, false);
     }
+}
+
+/* A node takes its first turn before it gets any history. */
+static void replace(struct machine *m, struct machine *peer)
+{
+    replicate(peer, m);
+    machine_stop(m);
+    free_image(&m->now);
+    machine_install(m);
+    machine_start(m);
+    gaps_join(m);
+    gap_host_turn(m);
+    if (rng_chance(&m->world->rng, 1, 2))
+        machine_adopt(m, peer);
+    else
+        replicate(m, peer);
+}
+
+static void run_gap_event(struct machine *m, struct machine *peer, uint64_t draw)
+{
+    if (draw < 15) {
+        machine_write(m);
+    } else if (draw < 25) {
+        replicate(m, peer);
+    } else if (draw < 35) {
+        replace(m, peer);
+    } else if (draw < 45 && m->view.has_recorded_gaps) {
+        machine_restart(m);
+        gaps_restore(m);
+    } else if (draw < 75) {
+        gaps_settle(m);
+    } else if (draw < 85) {
+        machine_restart(m);
+    } else {
+        m->is_cut_off = rng_chance(&m->world->rng, 1, 3);
+    }
+    gap_host_turn(m);
+}
+
+static void run_event(struct world *w)
+{
+    const size_t index = (size_t)rng_below(&w->rng, MACHINES);
+    struct machine
+        *m = &w->machine[index],
+        *peer = &w->machine[(index + rng_between(&w->rng, 1, MACHINES - 1)) % MACHINES];
+    const uint64_t draw = rng_below(&w->rng, 100);
+
+    if (w->exchanges_gaps)
+        run_gap_event(m, peer, draw);
+    else
+        run_fetch_event(m, peer, draw);
 }
 
 /* ---- a history ---- */
@@ -204,8 +250,11 @@ static uint64_t activity(const struct world *w)
 
 static void check_all(const struct world *w)
 {
-    for (size_t i = 0; i < MACHINES; i++)
+    for (size_t i = 0; i < MACHINES; i++) {
         check_history(&w->machine[i]);
+        if (w->exchanges_gaps)
+            check_gaps(&w->machine[i]);
+    }
 }
 
 static void settle(struct world *w)
@@ -216,6 +265,8 @@ static void settle(struct world *w)
     w->is_calm = true;
     for (size_t i = 0; i < MACHINES; i++) {
         change_conditions(&w->machine[i], true);
+        if (w->exchanges_gaps)
+            gaps_settle(&w->machine[i]);
         for (unsigned stream = 0; stream < w->streams; stream++)
             machine_receive(&w->machine[i], stream, w->stream[stream].blocks);
     }
@@ -236,25 +287,20 @@ static void set_up(struct world *w, struct machine *m)
                                      .retained_bytes = RETAINED_BYTES,
                                      .is_settled = true,
                                      .has_recorded_gaps = true};
-    m->view.keep.erase = rng_chance(&w->rng, 1, 6);
-    m->view.has_restore_gap = rng_chance(&w->rng, 1, 4);
+    m->view.keep.erase = !w->exchanges_gaps && rng_chance(&w->rng, 1, 6);
+    m->view.has_restore_gap = !w->exchanges_gaps && rng_chance(&w->rng, 1, 4);
     m->is_forger = rng_chance(&w->rng, 1, 10);
     m->stores_start = rng_chance(&w->rng, 2, 3);
+    m->gaps.stamps = memory_disk_new();
     change_conditions(m, true);
     machine_install(m);
     machine_start(m);
 }
 
-static void run(const struct sim_options *options, struct sim_result *result)
+static void run_cluster(struct world *w, const struct sim_options *options)
 {
-    struct world *w = must_alloc(calloc(1, sizeof *w));
-
-    *result = (struct sim_result){.simulated_ms = options->length_ms};
     w->now = (struct node_time){1, START_MS};
-    w->figure = result->figure;
-    trace_begin(options->seed, &w->now.mono_ms, options->verbose);
-    mutants_set(options->mutant);
-    rng_seed(&w->rng, options->seed, 26);
+    rng_seed(&w->rng, options->seed, w->exchanges_gaps ? 27 : 26);
     for (size_t i = 0; i < MACHINES; i++) {
         /* One machine must then combine what the others have. */
         w->machine[i].never_fetches = i > 0 && options->seed % 4 == 0;
@@ -269,12 +315,30 @@ static void run(const struct sim_options *options, struct sim_result *result)
         check_all(w);
     }
     settle(w);
-    result->hash = trace_hash();
     for (size_t i = 0; i < MACHINES; i++) {
         machine_stop(&w->machine[i]);
         free_image(&w->machine[i].now);
         free_image(&w->machine[i].saved);
+        gaps_clear(&w->machine[i]);
     }
+    gap_list_clear(&w->final_gaps);
+}
+
+/* Gaps get a cluster of their own, because deleting a fetched file ends the gaps in it. */
+static void run(const struct sim_options *options, struct sim_result *result)
+{
+    struct world *w = must_alloc(calloc(1, sizeof *w));
+
+    *result = (struct sim_result){.simulated_ms = 2 * options->length_ms};
+    trace_begin(options->seed, &w->now.mono_ms, options->verbose);
+    mutants_set(options->mutant);
+    for (int cluster = 0; cluster < 2; cluster++) {
+        memset(w, 0, sizeof *w);
+        w->exchanges_gaps = cluster == 1;
+        w->figure = result->figure;
+        run_cluster(w, options);
+    }
+    result->hash = trace_hash();
     free(w);
 }
 
@@ -285,6 +349,8 @@ static void print(const struct sim_result *sum)
            sum->figure[FETCHED_BLOCKS], sum->figure[CHUNKS]);
     printf("missing      %" PRIu64 " blocks in the end, all declared\n",
            sum->figure[DECLARED_BLOCKS]);
+    printf("gaps         %" PRIu64 " lists stored, %" PRIu64 " crashes in the exchange\n",
+           sum->figure[GAP_LISTS], sum->figure[GAP_CRASHES]);
 }
 
 const struct kind kind_fetch = {.option = " --fetch",

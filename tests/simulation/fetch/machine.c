@@ -9,10 +9,10 @@
 #include "tests/simulation/must_alloc.h"
 #include "tests/simulation/trace.h"
 
-static void must(enum err err)
+void must(enum err err)
 {
     if (err != ERR_OK)
-        broken("the model's log has failed: %s", err_name(err));
+        broken("the model has failed: %s", err_name(err));
 }
 
 /* ---- the host ---- */
@@ -59,9 +59,10 @@ static uint64_t free_space(void *arg)
 static enum err read_gaps(void *arg, struct gap_list *gaps)
 {
     const struct gap gap = gap_of_all(GAP_RESTORE, 1, 2);
+    const struct machine *m = arg;
 
-    return ((struct machine *)arg)->view.has_restore_gap ? gap_list_add(gaps, &gap)
-                                                         : ERR_OK;
+    gaps_add_recorded(m, gaps);
+    return m->view.has_restore_gap ? gap_list_add(gaps, &gap) : ERR_OK;
 }
 
 static enum err take_snapshot(void *arg, struct backfill_snapshot *snapshot)
@@ -85,11 +86,10 @@ static enum err take_snapshot(void *arg, struct backfill_snapshot *snapshot)
     return ERR_OK;
 }
 
-/* The network loses, repeats and reorders messages. */
-static void send_message(void *arg, const struct public_key *to, const uint8_t *bytes,
-                         size_t len)
+void machine_send(struct machine *m, const struct public_key *to,
+                  struct link_message message)
 {
-    struct machine *m = arg;
+    const size_t len = message.len;
     struct world *w = m->world;
     unsigned copies = rng_chance(&w->rng, 1, 4) ? 2 : 1, i = 0;
 
@@ -100,9 +100,19 @@ static void send_message(void *arg, const struct public_key *to, const uint8_t *
     if (i == MACHINES || (!w->is_calm && rng_chance(&w->rng, 1, 20)))
         return;
     while (copies-- > 0 && w->packets < PACKETS)
-        w->packet[w->packets++] = (struct packet){
-            m, &w->machine[i], memcpy(must_alloc(malloc(len)), bytes, len), len,
-            w->now.mono_ms + rng_wide(&w->rng, 1, 200)};
+        w->packet[w->packets++] =
+            (struct packet){m,
+                            &w->machine[i],
+                            message.type,
+                            memcpy(must_alloc(malloc(len)), message.payload, len),
+                            len,
+                            w->now.mono_ms + rng_wide(&w->rng, 1, 200)};
+}
+
+static void send_message(void *arg, const struct public_key *to, const uint8_t *bytes,
+                         size_t len)
+{
+    machine_send(arg, to, (struct link_message){LINK_HISTORY, bytes, len});
 }
 
 /* ---- the process ---- */
@@ -157,7 +167,14 @@ void machine_start(struct machine *m)
 void machine_stop(struct machine *m)
 {
     backfill_free(m->backfill);
+    gap_host_stop(m);
     wal_close(m->wal);
+}
+
+void machine_restart(struct machine *m)
+{
+    machine_stop(m);
+    machine_start(m);
 }
 
 /* ---- the log ---- */

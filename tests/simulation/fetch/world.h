@@ -1,18 +1,22 @@
-/* tests/simulation/fetch/world.h: Machines that fetch history from each other. Their logs and
- * replica/backfill are real; replication is a model that appends blocks or adopts a peer's state.
- *   machine.c  a machine's log, and the host of its backfill
- *   checks.c   the promises, checked against the files alone
- *   fetch.c    the network, and the faults */
+/* tests/simulation/fetch/world.h: Machines that fetch history from each other. Their logs,
+ * replica/backfill and the gap exchange are real; replication is a model that appends blocks or
+ * adopts a peer's state.
+ *   machine.c   a machine's log, and the host of its backfill
+ *   checks.c    the promises, checked against the files alone
+ *   gap_host.c  the files and links of a machine's gap exchange
+ *   gaps.c      the gaps of joins and restores, and the promises about them
+ *   fetch.c     the network, and the faults */
 #ifndef SIMULATION_FETCH_WORLD_H
 #define SIMULATION_FETCH_WORLD_H
 #include "replica/backfill/backfill.h"
+#include "replica/cluster/gap_exchange.h"
 #include "replica/log/history_start.h"
 #include "tests/simulation/rng.h"
 
 #define DAY_MS      UINT64_C(86400000)
 #define AMPLE_BYTES (UINT64_C(100) << 30)
 enum { MACHINES = 4, STREAMS = 128, STREAM_BLOCKS = 96, PACKETS = 64, BLOCK_BYTES = 320 };
-enum { ADOPTIONS, CHUNKS, FETCHED_BLOCKS, DECLARED_BLOCKS };
+enum { ADOPTIONS, CHUNKS, FETCHED_BLOCKS, DECLARED_BLOCKS, GAP_LISTS, GAP_CRASHES };
 
 struct written_stream {
     struct key_pair key;
@@ -34,6 +38,27 @@ struct image {
     uint64_t lsn[STREAMS][STREAM_BLOCKS + 1];
 };
 
+/* The state of a gap exchange that a restart loses. */
+struct gap_process {
+    struct gap_exchange exchange;
+    uint64_t digest; /* that it announces; 0 before its first turn */
+    struct history_handler handler;
+    struct simulated_link {
+        struct peer_config config;
+        uint64_t digest;
+        bool has_announced; /* A whole turn has seen a digest. */
+    } link[MACHINES];
+    bool has_crashed;
+};
+
+struct machine_gaps {
+    struct gap_process process;
+    struct disk *stamps;
+    struct gap_list own, learned;
+    struct gap pending; /* of its last join or restore; empty once final or closed */
+    struct gap_list expected[MACHINES]; /* what it must learn from each peer */
+};
+
 struct machine {
     struct world *world;
     struct key_pair key;
@@ -43,6 +68,7 @@ struct machine {
     struct backfill *backfill;
     struct backfill_view view;
     struct history_start surveyed_start; /* when the fetch last opened the log */
+    struct machine_gaps gaps;
     uint64_t due_ms;
     uint64_t free_bytes, clock_error_ms;
     bool is_cut_off;
@@ -54,6 +80,7 @@ struct machine {
 
 struct packet {
     struct machine *from, *to;
+    uint8_t type; /* LINK_HISTORY or LINK_GAPS */
     uint8_t *bytes;
     size_t len;
     uint64_t due_ms;
@@ -69,7 +96,8 @@ struct world {
     size_t packets;
     uint64_t sent;
     const struct machine *sender; /* of the message that is being handled, or NULL */
-    bool is_calm;
+    bool is_calm, exchanges_gaps;
+    struct gap_list final_gaps;
     uint64_t *figure;
 };
 
@@ -78,12 +106,23 @@ static inline struct id stream_id(unsigned index)
     return (struct id){{(uint8_t)index, 1}};
 }
 
+static inline size_t machine_index(const struct machine *m)
+{
+    return (size_t)(m - m->world->machine);
+}
+
 /* ---- machine.c ---- */
 
+/* Fails the history unless `err` is ERR_OK. */
+void must(enum err err);
 /* Gives the machine a new key and an empty disk. */
 void machine_install(struct machine *m);
 void machine_start(struct machine *m);
 void machine_stop(struct machine *m);
+void machine_restart(struct machine *m);
+/* The network loses, repeats and reorders messages. */
+void machine_send(struct machine *m, const struct public_key *to,
+                  struct link_message message);
 void machine_write(struct machine *m);
 /* Appends the blocks of a stream up to this number. */
 void machine_receive(struct machine *m, unsigned stream, unsigned last);
@@ -101,5 +140,25 @@ void check_removal(const struct machine *m, const char *name);
 void check_history(const struct machine *m);
 /* No machine lacks a block that it could fetch. */
 void check_complete(struct world *w);
+
+/* ---- gap_host.c ---- */
+
+/* Runs one turn of the exchange. After a crash, it restarts the machine and tries again. */
+void gap_host_turn(struct machine *m);
+void gap_host_receive(const struct packet *packet);
+void gap_host_stop(struct machine *m);
+
+/* ---- gaps.c ---- */
+
+/* Adds the machine's own and learned gaps, as its files have them. */
+void gaps_add_recorded(const struct machine *m, struct gap_list *list);
+void gaps_clear(struct machine *m);
+/* Call these between the machine's start and its first turn. */
+void gaps_join(struct machine *m);
+void gaps_restore(struct machine *m);
+/* Closes the pending gap, or makes it final. */
+void gaps_settle(struct machine *m);
+/* Each inherited gap is final, and a machine that lacks a peer's gap says that it is waiting. */
+void check_gaps(const struct machine *m);
 
 #endif
