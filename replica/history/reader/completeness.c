@@ -396,15 +396,14 @@ static void describe_unmerged(const struct unmerged_note *note, const char *peer
         [UNMERGED_MERGING] =
             "its merge is unfinished. To complete it, run there: " CLUSTER_JOIN_MERGE_COMMAND
             ". If that machine is lost",
-        [UNMERGED_LOST] = "its log lacked those calls when it was merged. To accept that",
+        [UNMERGED_LOST] =
+            "its log lacked those calls when it was merged. To deal with it",
         [UNMERGED_LEFT] =
-            "those calls stayed in its old/ when it joined. Once you have billed them"};
+            "those calls stayed in its old/ when it joined. To deal with it"};
 
-    snprintf(
-        message, SHORTFALL_MESSAGE_SIZE,
-        "the usage of %s %s is missing (see tallyctl gaps): %s, run: tallyctl forget " UNMERGED_NOTE
-        " --of %s",
-        peer, interval, why[note->gap.cause], note->key);
+    snprintf(message, SHORTFALL_MESSAGE_SIZE,
+             "the usage of %s %s is missing: %s, run: tallyctl gaps", peer, interval,
+             why[note->gap.cause]);
 }
 
 static void describe_cause(const struct shortfall *shortfall, bool name_peer,
@@ -423,14 +422,12 @@ static void describe_cause(const struct shortfall *shortfall, bool name_peer,
         snprintf(interval, sizeof interval, "from %s to %s", since, until);
         snprintf(unsent, sizeof unsent, "took after %s", since);
     }
-    if (shortfall->is_inherited && shortfall->cause != SHORTFALL_DOWN) {
+    if (shortfall->is_inherited && shortfall->cause == SHORTFALL_JOIN) {
         snprintf(
             message, size,
-            "usage %s is missing from the history that this node has received: another node %s",
-            interval,
-            shortfall->cause == SHORTFALL_JOIN
-                ? "set its log aside when it joined the cluster"
-                : "was restored from a backup");
+            "usage %s is missing from the history that this node has received: another node "
+            "set its log aside when it joined the cluster",
+            interval);
         return;
     }
     switch (shortfall->cause) {
@@ -452,10 +449,11 @@ static void describe_cause(const struct shortfall *shortfall, bool name_peer,
         describe_unmerged(&shortfall->note, peer, interval, message);
         break;
     case SHORTFALL_RESTORE:
-        snprintf(message, size,
-                 "usage %s is missing: the node was restored from a backup, and no peer "
-                 "has returned it",
-                 interval);
+        snprintf(
+            message, size,
+            "usage %s is missing, unless a peer has returned it: %s node was restored "
+            "from a backup",
+            interval, shortfall->is_inherited ? "another" : "the");
         break;
     case SHORTFALL_PEER_DISCONNECTED:
         snprintf(message, size, "%s is not connected: any calls that it %s are missing",

@@ -56,6 +56,9 @@ class Bills(FrontDesk):
                            'total,"",65,40,25'], ""))
         self.assertEqual(bill(self.server, "--of", "201"), {"201": (40, 40, 0), "total": (40, 40, 0)})
         self.assertIn("no matching calls", self.server.ctl("bill", "--month", "last").stderr)
+        said = self.server.ctl("bill", "--of", "20*").stderr
+        self.assertIn("exact name", said)
+        self.assertNotIn("another quota", said)
 
     def test_a_token_needs_the_rights_of_a_stay(self):
         self.use_readme_rules()

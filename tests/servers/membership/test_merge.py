@@ -191,8 +191,9 @@ class Choice(MergeTest):
                          branch.ctl("key", "--fingerprint").stdout)
         self.assertIn("cannot be merged later", self.join(branch, office, "--merge"))
         self.assertEqual((credit(office), dial(office, "403", 1, BARRED_NUMBER)), (0, "allowed"))
-        command, = re.findall(r"tallyctl (forget .*)", office.ctl("report", "minutes", check=False).stderr)
-        office.ctl(*command.split())
+        self.assertRegex(office.ctl("report", "minutes", check=False).stderr, "usage of branch .*run: tallyctl gaps\n$")
+        for note in rows(office, "notes tally.unmerged"):  # This was the remedy of 0.8.0.
+            office.ctl("forget", "tally.unmerged", "--of", note["of"])
         self.assertEqual(bill(office), (61, 0))
 
 

@@ -1,7 +1,6 @@
 """Tests joins of machines whose history has been retired, fetched, damaged or erased."""
 
 import os
-import re
 import signal
 from pathlib import Path
 
@@ -10,6 +9,7 @@ import pytest
 from support.harness import call, eventually
 from support.merging_sites import (MergeTest, bill, credit, damage, next_fatal_batch, progress_of, retire_log, rows,
                                    start_doomed_merge)
+from support.recorded_gaps import gaps
 from support.shifted_clock import DAY, files_with
 from support.timed_nodes import wait_in_sync
 
@@ -66,8 +66,9 @@ class History(MergeTest):
         office.stop()
         self.join(third := self.site("third"), branch)
         self.wait_bill(third, (60, 0), "--of", "201")
-        command, = re.findall(r"tallyctl (forget .*)", third.ctl("report", "minutes", check=False).stderr)
-        third.ctl(*command.split())
+        self.assertEqual(bill(third), (60, 4))
+        for gap in gaps(third, "unmerged"):
+            third.ctl("gaps", "--dismiss", gap["id"])
         self.assertEqual(bill(third), (60, 0))
 
     def sites_with_a_retained_segment(self):

@@ -18,6 +18,15 @@ static const char HAS_ALL_HISTORY[] =
 static const char HAS_GAPS[] =
     "The cluster's history has gaps: tallyctl gaps lists them.\n";
 
+static const char *describe_gaps(const struct gap_entries *gaps)
+{
+    for (size_t i = 0; i < gaps->count; i++)
+        if (gap_entry_affects_bills(&gaps->entry[i]))
+            return HAS_GAPS;
+    return "The cluster's history has gaps in counters, limits or notes, which do not affect "
+           "bills: tallyctl gaps lists them.\n";
+}
+
 /* Returns the node's status once it knows what it lacks, or after a second; NULL after an error. */
 static json_t *await_check(struct ctl *ctl)
 {
@@ -109,7 +118,7 @@ void ctl_cluster_print_history_after_join(struct ctl *ctl)
     else if (since_ms != 0)
         print_missing_blocks(out, status, since_ms);
     if (has_inherited(&gaps))
-        fputs(HAS_GAPS, out);
+        fputs(describe_gaps(&gaps), out);
     else if (gap_stamp_read(GAP_STAMP_ARRIVING) != 0)
         fputs("The cluster's history may have gaps: run tallyctl gaps later.\n", out);
     else if (has_read && knows_gaps && since_ms == 0 && !ctl->json)
@@ -126,17 +135,19 @@ void ctl_cluster_print_history_after_join(struct ctl *ctl)
     json_decref(status);
 }
 
-/* Returns true if a restore, a join or a removal has left a gap. Downtime loses no history. */
-static bool has_lost_usage(const struct history_extent *log)
+/* Says whether a restore, a join or a removal has left a gap. Downtime loses no history. */
+static const char *describe_history(const struct history_extent *log)
 {
     struct gap_entries gaps = {0};
-    bool has_lost = !gap_entries_find(log, "", &gaps);
+    const bool knows_gaps = gap_entries_find(log, "", &gaps);
+    const char *text = knows_gaps ? describe_gaps(&gaps) : HAS_GAPS;
+    bool has_lost = !knows_gaps;
 
     for (size_t i = 0; i < gaps.count; i++)
         has_lost |=
             gaps.entry[i].lines.count > 0 && gap_is_shared(gaps.entry[i].lines.gap);
     gap_entries_clear(&gaps);
-    return has_lost;
+    return has_lost ? text : HAS_ALL_HISTORY;
 }
 
 void ctl_cluster_print_history_after_removal(struct ctl *ctl)
@@ -151,8 +162,7 @@ void ctl_cluster_print_history_after_removal(struct ctl *ctl)
 
         ctl_format_clock(since_ms, since);
         if (since_ms == 0)
-            fputs(has_lost_usage(history_extent(history)) ? HAS_GAPS : HAS_ALL_HISTORY,
-                  out);
+            fputs(describe_history(history_extent(history)), out);
         else
             fprintf(
                 out,

@@ -164,7 +164,7 @@ static enum ctl_exit check_local_node(struct join *j)
     /* Such a node contacts the inviter only for the comparison. Its own cluster would admit a key that
      * it does not know, which would use up the token. */
     if (j->needs_option && is_unadmitted(j->status)) {
-        ctl_cluster_explain_options(j->ctl, j->status);
+        ctl_cluster_explain_options(j->ctl, j->status, false);
         return CTL_FAILED;
     }
     j->new_key &= !j->needs_option;
@@ -268,6 +268,9 @@ static void print_refusal(const struct join_response *response)
         break;
     case ADMISSION_REMOVED:
         complain_of_removed_key(response->name);
+        ctl_complain(
+            "if it was restored to a time before its merge, use --merge. That brings only its "
+            "counters: its calls and payments since the restore stay in old/ in its state directory");
         break;
     case ADMISSION_ADDRESS_IN_USE:
         ctl_complain(
@@ -321,10 +324,11 @@ static bool fetch_inventory(struct join *j, json_t **inventory)
 static bool compare_sites(struct join *j)
 {
     json_t *inventory = NULL;
-    const bool ok = fetch_inventory(j, &inventory) &&
-                    merge_precheck_run(
-                        &(struct merge_precheck){j->ctl, j->status, inventory, &j->token},
-                        &j->options);
+    const bool ok =
+        fetch_inventory(j, &inventory) &&
+        merge_precheck_run(&(struct merge_precheck){j->ctl, j->status, inventory,
+                                                    &j->token, j->needs_option},
+                           &j->options);
 
     j->level_is_proven = json_get_true(inventory, "level_proven");
     json_decref(inventory);
@@ -343,9 +347,10 @@ static bool check_own_data(struct join *j)
         j->needs_option = ctl_cluster_has_own_data(j->ctl);
     if (!j->needs_option)
         return !is_foreign || !j->merge || compare_sites(j);
-    ctl_cluster_explain_options(j->ctl, j->status);
     if (is_foreign)
         (void)compare_sites(j);
+    else
+        ctl_cluster_explain_options(j->ctl, j->status, false);
     return false;
 }
 
@@ -658,6 +663,7 @@ static void print_merged(const struct merge_counts *merged)
            " billing record%s.\n",
            merged->notes, ctl_plural(merged->notes), merged->totals,
            ctl_plural(merged->totals), merged->entries, ctl_plural(merged->entries));
+    puts("Take a new backup: those from before the merge lack the other site's data.");
 }
 
 static json_t *merged_json(const struct merge_counts *merged)

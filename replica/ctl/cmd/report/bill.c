@@ -25,7 +25,7 @@ static void add_row(struct table *table, const char *type, json_t *sums)
     table_add_new(table, row);
 }
 
-static void print(const json_t *bill, enum table_format format)
+static void print(const json_t *bill, bool has_phone, enum table_format format)
 {
     const json_t *rows = json_object_get(bill, "rows");
     struct table table;
@@ -33,8 +33,10 @@ static void print(const json_t *bill, enum table_format format)
     size_t i;
 
     if (json_array_size(rows) == 0)
-        ctl_complain("the log has no matching calls in the quota " MINUTES_QUOTA
-                     ": to bill another quota, use tallyctl report");
+        ctl_complain("the log has no matching calls in the quota " MINUTES_QUOTA ": %s",
+                     has_phone
+                         ? "--of takes one phone's exact name. Omit it to list all phones"
+                         : "to bill another quota, use tallyctl report");
     table_begin(&table, &layout, table_is_text(format) ? TABLE_ALIGNED : format);
     for (i = 0; i < json_array_size(rows) && !ctl_out_broken(); i++)
         add_row(&table, "phone", json_array_get(rows, i));
@@ -58,7 +60,7 @@ static enum ctl_exit print_result(const struct ctl *ctl,
         ctl_complain("out of memory");
         return CTL_FAILED;
     }
-    print(bill, ctl->format);
+    print(bill, ctl->cmdline->option[CTL_OPT_OF] != NULL, ctl->format);
     json_decref(bill);
     return gap_warnings_for_report(ctl, filter, &result->report);
 }

@@ -14,6 +14,9 @@
 
 /* ---- causes ---- */
 
+/* The history may have some or all of a gap's calls, from a peer or from an earlier merge. */
+#define BILL_ONCE ". Bill only the calls that tallyctl statement does not list"
+
 struct explanation {
     const char *cause, *remedy;
     bool is_dismissible;
@@ -24,35 +27,41 @@ static struct explanation explain_unmerged(enum unmerged_cause cause)
     static const char *const remedies[UNMERGED_CAUSES] = {
         [UNMERGED_MERGING] =
             "Complete the merge at that node, with " CLUSTER_JOIN_MERGE_COMMAND
-            ". If that machine is lost, take its calls from Asterisk's CDRs",
+            ". If that machine is lost, find its calls in Asterisk's CDRs" BILL_ONCE,
         [UNMERGED_LOST] =
-            "The merged log lacked these calls: take them from Asterisk's CDRs",
-        [UNMERGED_LEFT] = "Bill these calls from old/ in that node's state directory"};
+            "The merged log lacked these calls: find them in Asterisk's CDRs" BILL_ONCE,
+        [UNMERGED_LEFT] =
+            "Find the calls of that time in old/ in that node's state directory" BILL_ONCE};
 
     return (struct explanation){"unmerged", remedies[cause], true};
 }
 
-static struct explanation explain(const struct shortfall *s)
+static struct explanation explain(const struct gap_entry *e)
 {
+    const struct shortfall *s = &e->shortfall;
+
     switch (s->cause) {
     case SHORTFALL_DOWN:
         return (struct explanation){
             outage_reason_name(s->reason),
             s->reason == OUTAGE_PEER_REMOVED
-                ? "Check the CDRs of the Asterisk that used the removed node"
+                ? "Check the CDRs of the Asterisk that used the removed node" BILL_ONCE
                 : "Check Asterisk's CDRs for calls that passed unrecorded",
             true};
     case SHORTFALL_JOIN:
         return (struct explanation){
             "join",
-            "Unless these were test calls, bill them from the log that the joining node "
-            "has set aside: old/ or merged-*/ in its state directory",
+            gap_entry_affects_bills(e)
+                ? "Unless these were test calls, find them in old/ in the joining node's state "
+                  "directory, for the time that the report warns of" BILL_ONCE
+                : "This gap does not affect bills. If you need the history of these names, read "
+                  "it from merged-*/ or old/ in the joining node's state directory",
             true};
     case SHORTFALL_RESTORE:
         return (struct explanation){
             "restore",
-            "Take any calls of that time from the restored node's former state directory, "
-            "or from Asterisk's CDRs",
+            "Find the calls of that time in the restored node's former state directory, "
+            "or in Asterisk's CDRs. A peer may have returned them" BILL_ONCE,
             true};
     case SHORTFALL_UNMERGED:
         return explain_unmerged(s->note.gap.cause);
@@ -148,7 +157,7 @@ static json_t *time_json(uint64_t ms)
 static json_t *row_of(const struct ctl *ctl, const struct gap_entry *e)
 {
     const struct shortfall *s = &e->shortfall;
-    const struct explanation explanation = explain(s);
+    const struct explanation explanation = explain(e);
     json_t *names = names_json(&e->lines);
 
     return json_pack("{s:s, s:s, s:o, s:o, s:o, s:b, s:s*, s:s*, s:b, s:s}", "id", e->id,
@@ -295,7 +304,7 @@ static void print_dismissed(const struct ctl *ctl, const struct gap_entry *e,
 
 static enum ctl_exit dismiss(struct ctl *ctl, const struct gap_entry *e)
 {
-    const struct explanation explanation = explain(&e->shortfall);
+    const struct explanation explanation = explain(e);
     enum ctl_exit code;
     json_t *peers;
 

@@ -185,3 +185,14 @@ void gap_entries_clear(struct gap_entries *entries)
     free(entries->entry);
     *entries = (struct gap_entries){0};
 }
+
+bool gap_entry_affects_bills(const struct gap_entry *entry)
+{
+    for (size_t i = 0; i < entry->lines.count; i++) {
+        const unsigned kind = event_kind_bit(entry->lines.gap[i].kind);
+
+        if (kind == 0 || kind == 1U << EVENT_QUOTA)
+            return true;
+    }
+    return entry->lines.count == 0;
+}

@@ -27,4 +27,7 @@ bool gap_entries_find(const struct history_extent *log, const char *node_name,
                       struct gap_entries *entries);
 void gap_entries_clear(struct gap_entries *entries);
 
+/* Returns false if the gap concerns only counters, limits and notes. */
+bool gap_entry_affects_bills(const struct gap_entry *entry);
+
 #endif

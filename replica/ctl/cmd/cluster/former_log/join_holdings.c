@@ -158,7 +158,7 @@ static void print_holdings(struct ctl *ctl)
     }
 }
 
-void ctl_cluster_explain_options(struct ctl *ctl, const json_t *status)
+void ctl_cluster_explain_options(struct ctl *ctl, const json_t *status, bool overlaps)
 {
     /* A node that is catching up has incomplete data, and cannot list it. */
     const bool can_list = !json_get_true(status, "catching_up");
@@ -166,6 +166,16 @@ void ctl_cluster_explain_options(struct ctl *ctl, const json_t *status)
     ctl_complain("this machine has data of its own, so the join needs an option");
     if (can_list)
         print_holdings(ctl);
+    if (overlaps) {
+        fputs(
+            "The cluster already has part of this machine's log, and no log is merged twice.\n"
+            "Use --merge to bring only the counts that the cluster's counters lack, or --drop\n"
+            "  to bring nothing. The cluster keeps the bills and other data of an earlier\n"
+            "  merge. Any calls, lists, locks and credit that it lacks stay in old/ in this\n"
+            "  machine's state directory, and tallyctl gaps then says how to bill those calls.\n",
+            stderr);
+        return;
+    }
     fputs(
         "Use --merge to bring its counters, lists, switches, quotas, credit, locks,\n"
         "  allowances, stays and bills. That cannot be undone: lists of one name are\n"

@@ -7,6 +7,7 @@
 #include "replica/ctl/cmd/cluster/former_log/added_positions.h"
 #include "replica/ctl/cmd/cluster/former_log/comparison.h"
 #include "replica/ctl/cmd/cluster/former_log/inventory.h"
+#include "replica/ctl/cmd/cluster/former_log/join_holdings.h"
 #include "replica/ctl/cmd/cluster/former_log/merge_plan.h"
 #include "replica/ctl/cmd/cluster/former_log/merge_rename.h"
 #include "replica/ctl/cmd/cluster/former_log/prefix_advice.h"
@@ -184,9 +185,8 @@ static bool compare(struct run *r)
         ctl_complain(
             "warning: cannot compare this machine's data with the cluster's first, because "
             "the inviting node runs 0.8.0 or earlier, or could not list its names. Phones "
-            "are compared after the join, and limits not at all");
-    else if (!would_merge(r))
-        return true;
+            "are compared after the join, and limits not at all. If the cluster already has "
+            "part of this machine's log, --merge brings only its counters");
     else if (!comparison_print(&(struct comparison){r->own, cluster, &r->rename.phones,
                                                     r->rename.prefix, r->site},
                                &shared))
@@ -203,8 +203,12 @@ static bool compare(struct run *r)
 bool merge_precheck_run(const struct merge_precheck *check, struct merge_options *options)
 {
     struct run r = {.check = check};
-    const bool ok = read_log(&r) && compare(&r);
+    bool ok = read_log(&r);
+    const bool overlaps = ok && check->inventory != NULL && !would_merge(&r);
 
+    if (check->needs_option)
+        ctl_cluster_explain_options(check->ctl, check->status, overlaps);
+    ok = ok && (overlaps || compare(&r));
     *options = r.log.marker.options;
     json_decref(r.own);
     merge_rename_clear(&r.rename);

@@ -11,6 +11,7 @@ struct merge_precheck {
     const json_t *status;    /* of the local node */
     const json_t *inventory; /* of the inviting node, or NULL if it has none */
     const struct invitation_token *token;
+    bool needs_option; /* The options of the join are explained first. */
 };
 
 /* Prints the comparison and any obstacle to a merge. Returns true, and sets *options, if there
