@@ -224,6 +224,10 @@ class OnAsterisk(EmergencyTest):
         self.route(FULL_MARK, "Dial(PJSIP/0${EXTEN}@sim8)")
         self.assertConnects()
 
+    def test_redirect_connects_although_a_blind_transfer_has_left_a_stale_bridgepeer(self):
+        self.route(f"{FULL_MARK} same => n,Set(BRIDGEPEER=${{BLINDTRANSFER}})\n", "Dial(PJSIP/0${EXTEN}@sim8)")
+        self.assertConnects("blind transfer")
+
     def test_redirect_and_failover_after_an_attended_transfer_connect(self):
         for mark in MARK, FULL_MARK:
             self.route(mark, "Dial(PJSIP/0${EXTEN}@sim8)\n same => n,Goto(from-internal,0${EXTEN},1)")

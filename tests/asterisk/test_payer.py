@@ -23,6 +23,9 @@ PATHS = {
     f"{GROUP}, sim7 calls 680": "no-phone",
     f"{GROUP}, {PICKED_UP}, 101 transfers 680": "101",
     f"{GROUP}, sim7 calls 3102, 102 answers, 102 transfers 700, 101 retrieves, 101 transfers 680": "101",
+    f"{GROUP}, 102 calls 3101, 101 answers, 101 transfers 89680": "101",
+    "690 has agent N, 102 calls 3101, 101 answers, 101 transfers 89690": "101",
+    f"{GROUP}, 102 calls 3109, 109 answers, 109 transfers 89680": REFUSED,
     f"{TALKS}, 101 hands_over N": "101",
     f"{GROUP}, 102 calls 3101, 101 answers, 101 hands_over 680": "101",
     "sim7 calls 3109, 109 answers, 109 hands_over N": REFUSED,
@@ -211,6 +214,16 @@ class OnAsterisk(Shared, PathsTest):
         self.assertEqual(self.ami.get("consultation", "ATTENDEDTRANSFER"), "x")
         self.log_start = len(self.office.pbx.flush_log())
         self.assertPayers({f"{GROUP}, 101 calls 685, 102 redirects 680": "102"})
+        self.assertNoDialplanWarning()
+
+    def test_search_does_not_warn_of_a_transferring_caller_that_has_not_hung_up_yet(self):
+        """Incomplete() prolongs the moment between the end of the caller's Dial() and its hangup."""
+        self.dialplan += ("exten => 685,1,Dial(PJSIP/102,,g)\n same => n,MSet(TIMEOUT(digit)=3600,HAS_LEFT=1)\n"
+                          " same => n,Incomplete()\nexten => 6850,1,Hangup()\n"
+                          "exten => 686,1,Set(IS_READY=${IMPORT(${BLINDTRANSFER},HAS_LEFT)})\n same => n,Wait(0.2)\n"
+                          " same => n,GotoIf(0${IS_READY}?680,1:1)\n")
+        self.rules()
+        self.assertPayers({f"{GROUP}, 101 calls 685, 102 answers, 101 transfers 686": "101"})
         self.assertNoDialplanWarning()
 
 

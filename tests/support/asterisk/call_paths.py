@@ -13,11 +13,14 @@ REFUSED = "refused"
 LOAD_OR_EXTRA = re.compile(r"PJSIP/139-|Local/8000@|MulticastRTP/|Local/\w+@tally-")
 # 8000 holds a channel that only adds load. Wait() would generate silence, which is costly.
 # 88N rings until it has been transferred, and then continues at N.
+# 89N continues at N with the BRIDGEPEER that a race in Asterisk can leave behind after a blind transfer.
 DIALPLAN = """[from-internal-custom]
 exten => 8000,1,WaitDigit(3600)
 exten => _88X.,1,Ringing()
  same => n(wait),Wait(0.1)
  same => n,GotoIf(${ISNULL(${ATTENDEDTRANSFER})}?wait:from-internal,${EXTEN:2},1)
+exten => _89X.,1,Set(BRIDGEPEER=${BLINDTRANSFER})
+ same => n,Goto(from-internal,${EXTEN:2},1)
 """
 
 
