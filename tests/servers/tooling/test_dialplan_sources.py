@@ -44,6 +44,12 @@ class Sources(unittest.TestCase):
                 self.assertEqual(re.findall(r"(?m)^; (Runs on|Reads|Sets):", text.partition("\n\n")[0]),
                                  ["Runs on", "Reads", "Sets"], path)
 
+    def test_no_step_imports_an_item_of_a_channel_driver_which_could_deadlock(self):
+        core_items = {"accountcode", "appdata", "appname", "channeltype", "checkhangup", "linkedid", "max_forwards"}
+        imported = {item for path in SHIPPED.glob("extensions_tally*")
+                    for item in re.findall(r",CHANNEL\(([^)]*)\)\)", path.read_text())}
+        self.assertEqual(imported, core_items)
+
 
 class Script(unittest.TestCase):
     def setUp(self):
