@@ -410,6 +410,7 @@
     X(gaps_finish_early, "a peer's stamp is deleted before its gaps are stored")       \
     X(gaps_ignore_failure, "gaps that could not be stored count as learned")           \
     X(gaps_hide_arriving, "a node counts as complete while it waits for gaps")         \
+    X(gaps_forget_waiting, "a restart ends the wait for an absent peer's gaps")        \
     X(gaps_keep_arriving, "a crash after learning leaves the node incomplete")
 
 #define MUTANTS(X)     \

@@ -17,14 +17,31 @@ enum { DIGEST_UNSETTLED = 1 };
 
 /* The stamp of a peer has its learns_since_ms. */
 #define STAMP_PREFIX IPC_FOLDER "/learns-"
+/* A second stamp exists beside it once the peer has announced a digest. */
+#define HEARD_SUFFIX "-heard"
 enum { STAMP_KEY_BYTES = 8, STAMP_KEY_SIZE = 2 * STAMP_KEY_BYTES + 1 };
-enum { STAMP_SIZE = sizeof STAMP_PREFIX + STAMP_KEY_SIZE };
+enum { STAMP_SIZE = sizeof STAMP_PREFIX + STAMP_KEY_SIZE + sizeof HEARD_SUFFIX };
 
 static const char *stamp_of(const struct gap_partner *partner, char path[STAMP_SIZE])
 {
     sodium_bin2hex(stpcpy(path, STAMP_PREFIX), STAMP_KEY_SIZE, partner->config.key.byte,
                    STAMP_KEY_BYTES);
     return path;
+}
+
+static const char *heard_stamp_of(const struct gap_partner *partner,
+                                  char path[STAMP_SIZE])
+{
+    memcpy(path + strlen(stamp_of(partner, path)), HEARD_SUFFIX, sizeof HEARD_SUFFIX);
+    return path;
+}
+
+static void remove_stamps(const struct gap_partner *partner)
+{
+    char stamp[STAMP_SIZE];
+
+    (void)unlink(stamp_of(partner, stamp));
+    (void)unlink(heard_stamp_of(partner, stamp));
 }
 
 static uint64_t digest_of(const void *text, size_t len)
@@ -127,6 +144,8 @@ static struct gap_partner new_partner(const struct peer_config *config,
         partner.learns_since_ms = learns_since_ms;
         gap_stamp_write(stamp, learns_since_ms);
     }
+    partner.has_announced = gap_stamp_read(heard_stamp_of(&partner, stamp)) != 0 &&
+                            !MUTANT(gaps_forget_waiting);
     set_list(&partner, "", 0); /* Most lists are empty, and then need no request. */
     return partner;
 }
@@ -145,13 +164,16 @@ static void follow_peers(struct gap_exchange *x, const struct gap_peer *peer,
             known != NULL ? *known : new_partner(peer[i].config, x->learns_since_ms);
         partner[i].config = *peer[i].config;
         partner[i].announced = peer[i].digest;
+        if (peer[i].digest != 0 && !partner[i].has_announced &&
+            partner[i].learns_since_ms != 0)
+            gap_stamp_write(heard_stamp_of(&partner[i], stamp), clock_wall_ms());
         partner[i].has_announced |= peer[i].digest != 0;
         if (known != NULL)
             *known = x->partner[--x->partners];
     }
     for (size_t i = 0; i < x->partners; i++) {
         gap_list_clear(&x->partner[i].gaps);
-        (void)unlink(stamp_of(&x->partner[i], stamp));
+        remove_stamps(&x->partner[i]);
     }
     memcpy(x->partner, partner, count * sizeof *partner);
     x->partners = count;
@@ -201,7 +223,7 @@ static void learn(struct gap_exchange *x, struct gap_partner *partner, uint64_t 
         return;
     }
     partner->learns_since_ms = 0;
-    (void)unlink(stamp_of(partner, stamp));
+    remove_stamps(partner);
 }
 
 static void update_partner(struct gap_exchange *x, const struct gap_exchange_view *view,

@@ -17,7 +17,7 @@ enum { GAP_EXCHANGE_ALL_MS = 1000 };
 struct gap_partner {
     struct peer_config config;
     uint64_t announced; /* the digest in its last HAVE, or 0 */
-    bool has_announced; /* at any time in this run */
+    bool has_announced; /* in this run, or while its gaps had yet to be learned */
     struct gap_list gaps;
     uint64_t digest; /* of `gaps`; 0 until they have arrived */
     bool wants_list;

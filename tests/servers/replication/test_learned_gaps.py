@@ -65,6 +65,8 @@ class Replay(GapsTest):
         wait_in_sync(source, new)
         self.assertIn("still catching up", self.bill(new).warnings)
         source.stop()
+        new.restart()
+        self.assertEqual([gap["cause"] for gap in gaps(new)], ["gaps_arriving"])
         path.unlink()
         source.start()
         self.wait_complete(new)

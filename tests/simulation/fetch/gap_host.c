@@ -188,7 +188,7 @@ void gap_host_turn(struct machine *m)
         m->due_ms = 0;
     }
     for (size_t i = 0; i < MACHINES; i++)
-        process->link[i].has_announced |= process->link[i].digest != 0;
+        m->gaps.has_heard[i] |= process->link[i].digest != 0;
 }
 
 void gap_host_receive(const struct packet *packet)

@@ -51,6 +51,7 @@ static void expect_gaps(struct machine *m, uint64_t since_ms)
         struct gap_list *expected = &m->gaps.expected[i];
 
         gap_list_clear(expected);
+        m->gaps.has_heard[i] = false;
         if (peer == m)
             continue;
         must(gap_list_add_all(expected, &peer->gaps.own));
@@ -151,8 +152,8 @@ void check_gaps(const struct machine *m)
     check_final(m);
     if (is_waiting && m->world->is_calm)
         broken("machine %zu never stops waiting for gaps", machine_index(m));
-    /* A node does not wait for a peer that has announced nothing since the node started. */
+    /* A node does not wait for a peer that has never announced a digest. */
     for (size_t i = 0; i < MACHINES && !is_waiting; i++)
-        if (m->gaps.process.link[i].has_announced)
+        if (m->gaps.has_heard[i])
             check_learned(m, i);
 }

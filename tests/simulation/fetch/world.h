@@ -46,7 +46,6 @@ struct gap_process {
     struct simulated_link {
         struct peer_config config;
         uint64_t digest;
-        bool has_announced; /* A whole turn has seen a digest. */
     } link[MACHINES];
     bool has_crashed;
 };
@@ -57,6 +56,7 @@ struct machine_gaps {
     struct gap_list own, learned;
     struct gap pending; /* of its last join or restore; empty once final or closed */
     struct gap_list expected[MACHINES]; /* what it must learn from each peer */
+    bool has_heard[MACHINES]; /* a digest, in a whole turn since its join or restore */
 };
 
 struct machine {
