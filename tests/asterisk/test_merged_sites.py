@@ -3,7 +3,7 @@
 import collections
 
 from support.asterisk.freepbx_office import FreepbxOffice
-from support.asterisk.metered_office import number_on, reported
+from support.asterisk.metered_office import hang_up_parties, number_on, reported
 from support.asterisk.rules_office import FORBIDDEN, PlainOffice
 from support.asterisk.softphones import OK
 from support.merging_sites import BARRED_NUMBER, MergeTest, rows
@@ -74,8 +74,7 @@ class SameExtensions(MergeTest):
         for path, phone in paths.items():
             dialog = getattr(office, path)(phone, number_on(0))
             self.ledger[prefix + phone] += int(dialog.hang_up().duration) // 60 + 1
-        office.ami.cli("channel request hangup all")
-        office.wait_idle()
+        hang_up_parties(office)
 
     def assertRefused(self, office, *phones):
         dialed, calls = office.carrier_calls(), [office[phone].call(number_on(0)) for phone in phones]

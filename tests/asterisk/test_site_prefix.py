@@ -7,7 +7,7 @@ import shlex
 import pytest
 
 from support.asterisk.freepbx_office import FREEPBX_PATHS
-from support.asterisk.metered_office import CALL_PATHS, number_on
+from support.asterisk.metered_office import CALL_PATHS, hang_up_parties, number_on
 from support.asterisk.pbx import read
 from support.asterisk.rules_office import LOCKED, NO_CALLS, NO_MINUTES, PlainOffice, RulesTest
 from support.asterisk.softphones import OK, REDIRECT
@@ -56,8 +56,7 @@ class Shared:
         for phone, path in payers.items():
             self.node_.ctl("lock", phone, "--force")
             getattr(self.office, path)(phone, number_on(0)).hang_up()
-        self.office.end_consultations()
-        self.ami.cli("channel request hangup all")
+        hang_up_parties(self.office)
         once = {f"b-{phone}": 1 for phone in payers}
         self.assertBilled(minutes=once, outbound=once)
 

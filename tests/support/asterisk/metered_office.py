@@ -257,6 +257,14 @@ CALL_PATHS = (MeteredOffice.direct, MeteredOffice.forwarded, MeteredOffice.from_
               MeteredOffice.parked)
 
 
+def hang_up_parties(office):
+    """Ends all calls and waits for their counts, which `channel request hangup all` could cancel."""
+    office.end_consultations()
+    for name in (line.partition("!")[0] for line in office.channels() if line.startswith("PJSIP/")):
+        office.ami.cli(f"channel request hangup {name}")
+    office.wait_idle()
+
+
 def talk(dialog, at_least=1):
     """The carrier hangs up in the middle of a second. Returns the started seconds of the call."""
     elapsed = time.monotonic() - dialog.answered
