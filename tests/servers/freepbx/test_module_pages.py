@@ -130,6 +130,13 @@ class Rules(ModuleTest):
             self.browser.submit(form, page, **{field: choice})
             self.assertIn("ext-trunk,2,1", str(self.machine.apply_config()))
 
+    def test_an_open_form_does_not_replace_a_working_cap_with_one_for_a_deleted_route(self):
+        self.rules(fraud_max="10", fraud_routes=["2"])
+        stale = self.browser.open("tally")
+        self.machine.change(routes=STATE["routes"][:-1])
+        self.assertIn("route that you chose has been deleted", self.rules(page=stale, fraud_routes=["3"]).messages)
+        self.assertEqual(self.globals()["FRAUD_CAP"], "10,for=1h,route=2")
+
     def test_an_open_form_is_saved_after_its_choice_is_renamed_and_others_are_replaced(self):
         form = "tally&view=destination&kind=trunk-destination"
         rules, destination = self.browser.open("tally"), self.browser.open(form)

@@ -70,7 +70,7 @@ class DestinationForm
         [$title, $effect, $fields] = self::KINDS[$kind];
         $destination = $isUnsaved ? self::posted($kind) : $stored ?? ['name' => '', 'argument' => '', 'next' => ''];
         $generations = $this->pbx->trunkGenerations;
-        if ($isUnsaved && in_array(Destinations::trunkOf($destination['next']), $generations->newerThanForm(), true)) {
+        if ($isUnsaved && $generations->deleted([Destinations::trunkOf($destination['next'])])) {
             $destination['next'] = '';
         }
         $html = $generations->renderField() . Html::field(

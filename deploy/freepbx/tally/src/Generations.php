@@ -37,17 +37,18 @@ class Generations
         return Html::hidden('generation', (string) $this->load()['current']);
     }
 
-    /** @return int[] The IDs that have appeared since the posted form was opened. */
-    public function newerThanForm(): array
+    /** Returns the chosen IDs whose owners have been deleted since the posted form was opened. */
+    public function deleted(array $chosen): array
     {
         $opened = (int) Request::text('generation');
-        return array_keys(array_filter($this->load()['by_id'], fn (int $generation) => $generation > $opened));
+        $known = array_filter($this->load()['by_id'], fn (int $generation) => $generation <= $opened);
+        return array_diff(array_filter($chosen, 'is_numeric'), array_keys($known));
     }
 
     /** @param array $chosen The IDs that the posted form would store. */
     public function check(array $chosen): void
     {
-        if (array_intersect($chosen, $this->newerThanForm())) {
+        if ($this->deleted($chosen)) {
             throw new Failure("A $this->kind that you chose has been deleted since you opened this page. "
                 . 'Choose again.');
         }

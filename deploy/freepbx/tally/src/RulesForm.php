@@ -60,9 +60,9 @@ class RulesForm
         $settings = $this->pbx->settings;
         if ($this->isUnsaved) {
             [$values, $cap] = [self::postedValues(), self::postedCap()];
-            $reused = $this->pbx->routeGenerations->newerThanForm();
-            $values['FREE_ROUTES'] = implode(',', array_diff(Request::texts('free_routes'), $reused));
-            $cap->routes = array_diff($cap->routes, $reused);
+            $deleted = $this->pbx->routeGenerations->deleted([...Request::texts('free_routes'), ...$cap->routes]);
+            $values['FREE_ROUTES'] = implode(',', array_diff(Request::texts('free_routes'), $deleted));
+            $cap->routes = array_diff($cap->routes, $deleted);
         } else {
             // A first submission with the suggested values counts each extension's minutes, and refuses no call.
             $values = ($settings->isSubmitted() ? [] : ['MONTHLY_MINUTES' => 'unlimited']) + $settings->globals();
