@@ -196,6 +196,7 @@ class Kills(ServerTest):
         """A worker has asked; its request is made durable while it is stopped, others count on, and
         5 s later it goes on: the caller hears the number of that first count."""
         node = self.node(fastagi="answer-time = 30s").start()
+        node.wait_log("ready: serving", 20)  # A worker cannot connect to a stopped state process.
         state, workers = node.state_pid(), node.workers(2)
         os.kill(state, signal.SIGSTOP)
         first = Caller(node)
