@@ -114,15 +114,20 @@ class Fsck(Cluster):
                 file.seek(offset)
                 file.write(bytes(40))
 
+        def flip_in_frame(lsn):
+            # Avoid the padding at the end of a segment, and the header of the next one.
+            is_near_boundary = (lsn + 1000) % 2**20 < 2000
+            flip(*self.place(node, lsn - 2000 if is_near_boundary else lsn))
+
         def other_key():
             with open(key, "w", encoding="ascii") as file:
                 file.write("tally-key-1 " + "5a" * 32 + "\n")
 
         cases = (
             ("nothing", lambda: None, True, "goes on", "OK: "),
-            ("a bit above the checkpoint", lambda: flip(*self.place(node, mark + 5000)), False, "refuses",
+            ("a bit above the checkpoint", lambda: flip_in_frame(mark + 5000), False, "refuses",
              "everything before it is intact"),
-            ("a bit below it", lambda: flip(*self.place(node, mark - 5000)), False, "goes on",
+            ("a bit below it", lambda: flip_in_frame(mark - 5000), False, "goes on",
              "everything before it is intact"),
             ("a torn tail", tear, True, "goes on", "torn by a crash"),
             ("no last segment but one", lambda: os.unlink(logs[-2]), False, "refuses",
