@@ -232,7 +232,11 @@ static enum err parse_chunks(struct gap_list *list, const struct skip *skip)
 
 enum err gap_list_add_fetched(struct gap_list *list, const struct skip *skip)
 {
-    const uint64_t since_ms = skip_since_ms(skip);
+    /* A node drops a learned gap once it is in this list, so a longer chain must never withdraw one.
+     * While the skip may yet turn out to begin at synced_ms, its missing blocks cover earlier gaps. */
+    const uint64_t since_ms = skip_missing_until_ms(skip) >= skip->synced_ms
+                                  ? skip->synced_ms
+                                  : skip_since_ms(skip);
     struct gap_list sent = {0};
     enum err err = parse_chunks(&sent, skip);
 

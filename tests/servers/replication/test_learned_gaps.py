@@ -130,6 +130,19 @@ class Fetch(GapsTest):
         new.ctl("cluster", "remove", source.name)
         self.wait_fetched(self.newcomer(new, "third"))
 
+    def test_a_learned_gap_survives_the_fetch_of_later_history(self):
+        source = self.restored()
+        new = self.newcomer(source)
+        self.talk(source)
+        wait_in_sync(source, new)
+        image = new.take_image()
+        self.age(source, new, segments=3)
+        new.roll_back(image)
+        eventually(lambda: len(new.files()) > 1, 90, "the fetch takes several files")
+        new.wait_fetch("complete")
+        self.assertEqual(len(gaps(new, "restore")), 1)
+        self.assert_gap(new)
+
     def test_editing_the_sender_s_file_and_fetching_again_ends_a_gap(self):
         source = self.restored()
         self.age(source)

@@ -4,14 +4,16 @@
 #include "replica/dir/gap_list.h"
 #include "replica/log/skips.h"
 
-/* The fetched blocks are dated from 500 to 800. Returns how many of the sender's gaps apply. */
-static size_t count_gaps(uint64_t synced_ms, uint64_t missing_blocks)
+/* The fetched blocks are dated from 500 to 800, and `missing_until_ms` is 0 if no other is missing.
+ * Returns how many of the sender's gaps apply. */
+static size_t count_gaps(uint64_t synced_ms, uint64_t missing_until_ms)
 {
     char text[] =
         "join 100 200 quota minutes\nrestore 450 499 * *\nrestore 950 990 * *\n";
     struct block_range fetched = {.after = 5, .last = 9},
-                       missing = {.after = 5 - missing_blocks, .last = 5};
-    struct chunk chunk = {.oldest_ms = 500,
+                       missing = {.after = missing_until_ms > 0 ? 3 : 5, .last = 5};
+    struct chunk chunk = {.missing_until_ms = missing_until_ms,
+                          .oldest_ms = 500,
                           .newest_ms = 800,
                           .blocks = {&fetched, 1, 1},
                           .gaps = text,
@@ -40,5 +42,11 @@ Test(fetched_gaps, a_new_node_gets_all_that_precede_its_join)
 Test(fetched_gaps, a_node_that_was_rolled_back_gets_only_those_since_its_image)
 {
     cr_expect_eq(count_gaps(400, 0), 1);
-    cr_expect_eq(count_gaps(400, 2), 2, "The missing blocks may be older.");
+    cr_expect_eq(count_gaps(400, 399), 2, "The missing blocks are older.");
+}
+
+Test(fetched_gaps, an_unfinished_fetch_has_none_that_its_completion_could_withdraw)
+{
+    cr_expect_eq(count_gaps(400, 400), 1);
+    cr_expect_eq(count_gaps(400, CHUNK_DATE_UNKNOWN), 1);
 }
