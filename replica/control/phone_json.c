@@ -78,14 +78,22 @@ static json_t *json_summary_parts(const struct control_view *view,
                : NULL;
 }
 
+/* Returns NULL if the phone has no label. */
+static json_t *json_label(const struct phone_facts *facts)
+{
+    return *facts->label != '\0' ? text_or_null(facts->label) : NULL;
+}
+
 json_t *phone_json_summary(const struct control_view *view,
                            const struct phone_facts *facts)
 {
     const struct phone_verdict verdict = phone_verdict_of(facts, core_wall(view->core));
 
-    return json_pack("{s:o, s:s, s:s, s:o*}", "phone", phone_request_key_json(facts->key),
-                     "state", verdict.state, "summary", verdict.summary, "summary_parts",
-                     json_summary_parts(view, &verdict));
+    return json_pack("{s:o, s:s, s:s, s:o*, s:o*, s:o*}", "phone",
+                     phone_request_key_json(facts->key), "state", verdict.state,
+                     "summary", verdict.summary, "summary_parts",
+                     json_summary_parts(view, &verdict), "label", json_label(facts),
+                     "label_only", phone_has_only_label(facts) ? json_true() : NULL);
 }
 
 static json_t *json_manual_lock(const struct phone_setting *lock)
@@ -147,12 +155,12 @@ json_t *phone_json_details(const struct phone_request *r)
     const struct phone_facts *facts = &r->facts;
     const struct phone_verdict verdict = phone_verdict_of(facts, core_wall(view->core));
     json_t *json = json_pack(
-        "{s:o, s:s, s:s, s:o*, s:o, s:o, s:[], s:[], s:[], s:o, s:s}", "phone",
+        "{s:o, s:s, s:s, s:o*, s:o, s:o, s:[], s:[], s:[], s:o, s:s, s:o*}", "phone",
         phone_request_key_json(facts->key), "state", verdict.state, "summary",
         verdict.summary, "summary_parts", json_summary_parts(view, &verdict), "lock",
         json_lock(facts->locked_ms), "top_up", json_top_up(verdict.top_up), "balances",
         "calls", "refusals", "refusals_since_ms", time_or_null(facts->refusals_since_ms),
-        "node", view->about.node_name);
+        "node", view->about.node_name, "label", json_label(facts));
     int failed = add_notes(r, json);
 
     for (size_t i = 0; i < facts->balances; i++)

@@ -4,7 +4,7 @@
 #define REPLICA_CONTROL_PHONE_JSON_H
 #include "replica/control/phone_request.h"
 
-/* Returns {"phone", "state", "summary"}. */
+/* Returns {"phone", "state", "summary"}, with "label" and "label_only" where they apply. */
 json_t *phone_json_summary(const struct control_view *view,
                            const struct phone_facts *facts);
 /* Returns the response to the request "phone". Dialed numbers need the right `history`. */

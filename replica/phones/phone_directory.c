@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "common/base/minmax.h"
+#include "common/rules/phone_labels.h"
 #include "common/text/nearest.h"
 #include "replica/block/component.h"
 
@@ -40,6 +41,12 @@ void phone_directory_open(struct phone_directory *d, const struct phone_scope *s
     add_source(d, sees_terms, phone_note_names[PHONE_NOTE_STAY], true);
     for (size_t i = 0; i < scope->quotas; i++)
         add_source(d, selection == PHONES_OF_ALL_QUOTAS, scope->quota[i], false);
+}
+
+void phone_directory_add_labels(struct phone_directory *d)
+{
+    d->has_labels = d->scope->may_read(d->scope->arg, PHONE_LABELS_LIST);
+    add_source(d, d->has_labels, PHONE_LABELS_LIST, true);
 }
 
 /* ---- the order of keys ---- */
@@ -91,7 +98,7 @@ static bool exists(const struct phone_directory *d, const char *key)
     struct phone_facts facts;
 
     phone_facts_read_totals(d->scope, phone_text(key), &facts);
-    return phone_has_own_facts(&facts);
+    return phone_has_own_facts(&facts) || (d->has_labels && *facts.label != '\0');
 }
 
 /* Moves the cursor to just before the next text that equals `key` except for case. Returns false

@@ -17,8 +17,9 @@ struct phone_directory {
     struct phone_source {
         const char *name;
         bool is_note;
-    } source[PHONE_NAMES_MAX + PHONE_NOTES];
+    } source[PHONE_NAMES_MAX + PHONE_NOTES + 1]; /* The last one is for the labels. */
     size_t sources;
+    bool has_labels;
     /* Optional: the phones of these refusals are listed too. */
     const struct recent_refusal *refusal;
     size_t refusals;
@@ -27,12 +28,15 @@ struct phone_directory {
 /* For PHONES_OF_ALL_QUOTAS, `scope` must be filled in already. */
 void phone_directory_open(struct phone_directory *d, const struct phone_scope *scope,
                           enum phone_selection selection);
+/* Adds the phones that have a label, if the scope may read the labels. */
+void phone_directory_add_labels(struct phone_directory *d);
 
 /* Replaces `key`, which is "" at first, with the next one. Returns false at the end. A key may
  * have nothing left but deleted or expired entries, so the caller has to bound its work. */
 bool phone_directory_next(const struct phone_directory *d, char key[OF_MAX_BYTES + 1]);
 
-/* Looks for a phone with facts of its own whose key differs from `key` only in case. */
+/* Looks for a phone whose key differs from `key` only in case. That phone must have facts of its
+ * own, or a label if the directory has the labels. */
 bool phone_directory_find_other_case(const struct phone_directory *d, const char *key,
                                      char found[OF_MAX_BYTES + 1]);
 /* Does the same, and otherwise looks for a similar key among the first few thousand. */

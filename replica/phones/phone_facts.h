@@ -48,6 +48,7 @@ struct phone_facts {
     struct phone_setting manual_lock, allowance[ALLOWANCES];
     struct phone_terms terms;
     struct stay_note stay;
+    char label[TEXT_MAX_BYTES + 1];
     bool has_unlimited_minutes; /* The rules count its minutes without a maximum. */
     bool
         at_call_limit; /* A limit has refused a call, and the same calls still fill it. */
@@ -60,6 +61,9 @@ struct phone_facts {
 
 /* Lists the readable quotas that have keys, and the readable limits in use. */
 void phone_scope_fill(struct phone_scope *scope);
+
+/* Returns an empty text if the phone has no label, or if the labels may not be read. */
+struct msg_text phone_scope_label(const struct phone_scope *scope, struct msg_text phone);
 
 /* `phone` is a valid, nonempty key in any spelling. */
 void phone_facts_read(const struct phone_scope *scope, struct msg_text phone,
@@ -78,7 +82,8 @@ const struct phone_balance *phone_facts_find(const struct phone_facts *facts,
 /* Returns true if the phone has unspent credit in the quota `prepaid`. */
 bool phone_has_credit(const struct phone_facts *facts);
 bool phone_is_locked(const struct phone_facts *facts);
-/* Returns true if the phone has more than settings, which apply to its name in any case. */
+/* Returns true if the phone has more than a label, and than settings, which apply to its name in
+ * any case. */
 bool phone_has_own_facts(const struct phone_facts *facts);
 
 /* Returns true for a limit by which the outbound rules track the calls of each phone. */

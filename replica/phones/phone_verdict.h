@@ -25,6 +25,8 @@ struct phone_verdict phone_verdict_of(const struct phone_facts *facts, uint64_t 
 
 /* Returns true if the node knows nothing about the phone. */
 bool phone_is_unknown(const struct phone_facts *facts);
+/* Returns true if the phone would be unknown without its label. */
+bool phone_has_only_label(const struct phone_facts *facts);
 /* Returns what is left of a balance that has a maximum. It is negative if overdrawn. */
 int64_t phone_balance_left(const struct phone_balance *balance);
 /* Returns true if the lock or the balance that caused the refusal would do so again. */

@@ -7,6 +7,7 @@
 #include "common/request/key.h"
 #include "common/request/phone_lock.h"
 #include "common/request/refusal.h"
+#include "common/rules/phone_labels.h"
 #include "replica/control/phone_request.h"
 #include "replica/control/token_access.h"
 #include "replica/output/json_get.h"
@@ -14,19 +15,19 @@
 #include "replica/phones/phone_notices.h"
 #include "replica/phones/phone_verdict.h"
 
-static bool may_read_all(const void *arg, const char *name)
+static bool may_read_for_setting(const void *view, const char *name)
 {
-    (void)arg, (void)name;
-    return true;
+    return strcmp(name, PHONE_LABELS_LIST) != 0 ||
+           token_may(view, CONF_RIGHT_READ, name, NULL);
 }
 
 /* A right to change a setting is enough to learn whether the phone exists, and whether the setting
- * is in force. */
+ * is in force. It does not reveal that a phone has a label. */
 static void read_all_facts(struct phone_request *r)
 {
     struct phone_scope all = r->scope;
 
-    all.may_read = may_read_all;
+    all.may_read = may_read_for_setting;
     phone_scope_fill(&all);
     phone_facts_read(&all, r->store.phone, &r->facts);
 }
@@ -51,6 +52,7 @@ static json_t *refuse_unknown_phone(const struct phone_request *r)
     struct phone_directory directory;
 
     phone_directory_open(&directory, &r->scope, PHONES_OF_RULES);
+    phone_directory_add_labels(&directory);
     if (phone_directory_suggest(&directory, r->facts.key, key))
         key_escape(key, strlen(key), meant);
     key_escape(r->facts.key, strlen(r->facts.key), phone);

@@ -102,7 +102,7 @@ static bool add_phone(struct search *s, struct msg_text phone)
     if (only_locked ? !phone_is_locked(&facts) : phone_is_unknown(&facts))
         return true;
     /* The key of a setting is in lower case, but its phone is listed as it is spelled. */
-    return (!phone_has_own_facts(&facts) &&
+    return (!phone_has_own_facts(&facts) && *facts.label == '\0' &&
             phone_directory_find_other_case(&s->rules, facts.key, other)) ||
            add_result(s, phone_json_summary(s->scope.arg, &facts));
 }
@@ -127,6 +127,13 @@ static bool search_quota(struct search *s, const char *name, size_t *scanned)
     return true;
 }
 
+static bool label_matches(const struct search *s, const char *key)
+{
+    const struct msg_text label = phone_scope_label(&s->scope, phone_text(key));
+
+    return control_contains(label.bytes, label.len, s->text);
+}
+
 /* Returns false if the search is over. */
 static bool search_notes(struct search *s)
 {
@@ -134,12 +141,14 @@ static bool search_notes(struct search *s)
     char key[OF_MAX_BYTES + 1] = "";
 
     phone_directory_open(&notes, &s->scope, PHONES_WITH_NOTES);
+    phone_directory_add_labels(&notes);
     for (size_t i = 0; phone_directory_next(&notes, key); i++) {
         if (i == NAME_SCAN_MAX / 2) {
             s->more = true;
             break;
         }
-        if (strcasestr(key, s->text) != NULL && !add_phone(s, phone_text(key)))
+        if ((strcasestr(key, s->text) != NULL || label_matches(s, key)) &&
+            !add_phone(s, phone_text(key)))
             return false;
     }
     return true;
@@ -182,6 +191,7 @@ static json_t *list_phones(struct search *s)
     phone_scope_fill(&s->scope);
     if (*s->only == '\0') {
         phone_directory_open(&directory, &s->scope, PHONES_OF_ALL_QUOTAS);
+        phone_directory_add_labels(&directory);
         include_refusals(s, &directory);
     } else if (strcmp(s->only, "rules") != 0 && strcmp(s->only, "locked") != 0) {
         return control_error("\"only\": expected rules or locked");
@@ -251,6 +261,7 @@ static json_t *run_search(const struct control_view *view, const json_t *json,
         return response;
     s->scope = phone_request_scope(view);
     phone_directory_open(&s->rules, &s->scope, PHONES_OF_RULES);
+    phone_directory_add_labels(&s->rules);
     s->after = after;
     s->only = only;
     s->text = text;
