@@ -30,6 +30,15 @@ def stays(node, phone):
     return [row["to_bill"] for row in rows(node, f"stays {phone}")]
 
 
+def label(node, by_phone):
+    for phone, text in by_phone.items():
+        node.ctl("remember", f"phone-labels={text}", "--of", phone)
+
+
+def labels(node):
+    return {row["of"]: row["value"] for row in rows(node, "notes phone-labels")}
+
+
 class InterruptedTest(MergeTest):
     def interrupt(self, node, member, record, *options):
         """Kills a merge once its progress has that text."""
@@ -94,6 +103,33 @@ class Renaming(InterruptedTest):
         branch.ctl("check-out", "b-Desk", "--undo")
         self.assertEqual(stays(branch, "b-Desk")[0], 4)
         self.assertEqual([dial(branch, "Desk", 2, site="b-") for _ in range(2)], ["allowed", "no-minutes"])
+
+    def test_labels_follow_their_phones_even_if_those_have_never_called(self):
+        office, branch = self.site("office"), self.site("branch")
+        dial(office, "201")
+        for phone in "201", "202", "no-phone":
+            dial(branch, phone)
+        pay(branch, "pool", 9, "payment-1")
+        dial(branch, "202", site="b-")
+        label(office, {"201": "Office", "203": "Vacant office", "b-204": "Entered at the office"})
+        label(branch, {"201": "Branch", "202": "Old name", "b-202": "New name", "203": "Vacant", "204": "Loses",
+                       "205": "Old name", "b-205": "Never called", "B-206": "Capital", "Lobby": "Named",
+                       "pool": "Shared credit", "no-phone": "Unknown"})
+        self.assertIn('phone-labels of b-204 stays "Entered at the office"', self.join(branch, office, *PREFIX))
+        wait_in_sync(office, branch)
+        self.assertEqual(labels(office), {
+            "201": "Office", "203": "Vacant office", "b-201": "Branch", "b-202": "New name", "b-203": "Vacant",
+            "b-204": "Entered at the office", "b-205": "Never called", "B-206": "Capital", "b-Lobby": "Named",
+            "pool": "Shared credit", "no-phone": "Unknown"})
+
+    def test_sites_that_share_a_list_of_labels_merge_without_a_prefix(self):
+        office, branch = self.site("office"), self.site("branch")
+        company = {"201": "Office", "401": "Branch", "402": "Vacant"}
+        for node, phone in (office, "201"), (branch, "401"):
+            dial(node, phone)
+            label(node, company)
+        self.assertNotIn("both sides have a phone ", self.join(branch, office, "--merge"))
+        self.assertEqual(labels(branch), company)
 
     def test_a_site_with_named_phones_and_without_the_rules_says_which_keys_to_keep(self):
         office, branch = self.site("office"), self.site("branch")

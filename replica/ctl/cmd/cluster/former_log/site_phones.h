@@ -79,6 +79,10 @@ bool site_phones_next_kept(const char **list, struct msg_text *key);
  * called with a prefix keeps its name. */
 struct msg_text site_phones_rename(const struct site_phones *phones, const char *prefix,
                                    struct msg_text name, char buffer[OF_MAX_BYTES]);
+/* Like site_phones_rename(), for the key of a label, which is a phone even if it has never called. */
+struct msg_text site_phones_rename_label(const struct site_phones *phones,
+                                         const char *prefix, struct msg_text name,
+                                         char buffer[OF_MAX_BYTES]);
 bool site_phones_is_renamed(const struct site_phones *phones, const char *prefix,
                             struct msg_text name);
 /* Like site_phones_rename(), but the result is empty for an entry that does not exist, or that is
