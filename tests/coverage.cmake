@@ -2,9 +2,8 @@
 list(TRANSFORM TALLY_COVERAGE PREPEND ${CMAKE_SOURCE_DIR}/ OUTPUT_VARIABLE patterns)
 list(TRANSFORM patterns APPEND /*.c)
 file(GLOB_RECURSE measured CONFIGURE_DEPENDS ${patterns})
-# The simulator's copy is compiled without mutants, so that both copies of a file have the same branches.
 set_source_files_properties(${measured} TARGET_DIRECTORY tally_common tally_replica tally_server sim PROPERTIES
-    COMPILE_OPTIONS "--coverage;-O0;-U_FORTIFY_SOURCE;-UTALLY_MUTANTS;-Wno-maybe-uninitialized")
+    COMPILE_OPTIONS "--coverage;-O0;-U_FORTIFY_SOURCE;-Wno-maybe-uninitialized")
 set_source_files_properties(simulation/pool.c TARGET_DIRECTORY sim PROPERTIES COMPILE_DEFINITIONS TALLY_COVERAGE)
 
 list(TRANSFORM TALLY_COVERAGE REPLACE ".+" "--filter=\\0/" OUTPUT_VARIABLE filters)
