@@ -86,6 +86,6 @@ class ManyGuards(ConcurrentCalls):
     def test_doctor_warns_of_a_low_limit_of_open_files(self):
         self.use(DIAL)
         pbx = self.office.pbx
-        for limit, expected in (1024, r"may open 1024 files.* about \d+ calls.*maxfiles = 8192"), (8192, "^$"):
+        for limit, expected in (1024, r"may open 1024 files.* about 55 calls.*maxfiles = 8192"), (8192, "^$"):
             self.limit_descriptors(limit)
             self.assertRegex(doctor_findings(self.node_, self.folder, pbx.chroot, pbx.ami_port, "maxfiles"), expected)

@@ -14,6 +14,7 @@
 #include "replica/ctl/cmd/doctor/modules.h"
 #include "replica/ctl/cmd/doctor/open_files.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
+#include "replica/ctl/cmd/doctor/rules_versions.h"
 #include "replica/ctl/cmd/doctor/site_prefix.h"
 #include "replica/ctl/cmd/doctor/tone.h"
 
@@ -64,6 +65,7 @@ static void check_rules(const char *globals)
     doctor_rule_phones(&d, globals, globals);
     assert(json_array_size(d.lines) == 0 || strcasestr(globals, "TALLY") != NULL);
     doctor_open_files(&d, globals);
+    rules_versions_check_asterisk(&d, globals);
     json_decref(d.lines);
 }
 

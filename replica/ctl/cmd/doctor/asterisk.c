@@ -14,6 +14,7 @@
 #include "replica/ctl/cmd/doctor/open_files.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
+#include "replica/ctl/cmd/doctor/rules_versions.h"
 #include "replica/ctl/cmd/doctor/site_prefix.h"
 #include "replica/ctl/cmd/doctor/tone.h"
 
@@ -201,6 +202,10 @@ static void check_features(struct doctor *d, struct dialplan_console *console,
         doctor_rule_phones(d, globals, console_output(console, "pjsip list endpoints"));
     doctor_check_site_prefix(d, globals, configs, console);
     tone_check(d, globals, console);
+    if (used.rules.any) {
+        rules_versions_check_asterisk(d, console_output(console, "core show settings"));
+        rules_versions_check_includes(d, console);
+    }
     if (used.rules.any || used.minutes) {
         emergency_check_globals(d, globals);
         check_emergency(d, console, modules, &used);
