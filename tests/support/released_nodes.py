@@ -14,10 +14,11 @@ JANUARY = "--since 2026-01-01 --until 2026-02-01"
 
 class ReleasedNodesTest(ServerTest):
     """The nodes' addresses and ports are stored in their data, so they run in a network namespace.
-    Their clocks stand at 13:00 UTC on 3 February 2026, an hour after the data was written."""
+    Their clocks stand at `now`, shortly after the data was written."""
 
     archive = ""
     addresses = {}  # the last byte of each node's address
+    now = 2026, 2, 3, 13, 0, 0  # in UTC
 
     def unpack(self, *directories):
         run("tar", "xf", os.path.join(ROOT, "tests", "released", self.archive), "-C", self.folder, *directories)
@@ -27,20 +28,27 @@ class ReleasedNodesTest(ServerTest):
         self.net = Net(1)
         self.addCleanup(self.net.close)
 
-    def member(self, directory, log=""):
+    def member(self, directory, log="", keep_time="36500d"):
         name = os.path.basename(directory)
         node = JoiningNode(os.path.join(self.folder, directory), name, f"127.0.0.{self.addresses[name]}", 19574,
-                           f"[log]\nkeep-time = 36500d\n{log}\n[etcd]\nendpoint = none")
+                           f"[log]\nkeep-time = {keep_time}\n{log}\n[etcd]\nendpoint = none")
         node.node_settings = "country = 49"
         node.write_conf()
         node.host = self.net.hosts[0]
-        StoppedClock(node, calendar.timegm((2026, 2, 3, 13, 0, 0)))
+        StoppedClock(node, calendar.timegm(self.now))
         self.nodes.append(node)
         return node
 
-    def rows(self, node, command, *columns):
-        """Returns the exit code of a command of tallyctl, and these members of its lines."""
-        done = run(os.path.join(node.programs, "tallyctl"), "-c", node.conf, "--json", *command.split(),
+    def start(self, stage, *names):
+        """Starts these nodes of one directory of the archive."""
+        self.unpack(stage)
+        return [self.member(f"{stage}/{name}").start() for name in names]
+
+    def rows(self, node, command, *columns, backup=False):
+        """Returns the exit code of a command of tallyctl, and these members of its lines.
+        With `backup`, the command reads the node's backup."""
+        source = ("-d", os.path.join(node.folder, "backup")) if backup else ("-c", node.conf)
+        done = run(os.path.join(node.programs, "tallyctl"), *source, "--json", *command.split(),
                    env=os.environ | {"TZ": "UTC0"}, check=False)
         return done.returncode, [tuple(map(json.loads(line).get, columns)) for line in done.stdout.splitlines()]
 

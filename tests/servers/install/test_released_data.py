@@ -26,7 +26,10 @@ cluster-0743e2b     as cluster-ce8e617, with manual locks, an allowance and a ch
 state-36e4992       as state-0743e2b, with a node that took calls on 3 February 2026 until 12:13 UTC,
                     and compacted its quotas once on each side of its last checkpoint
 cluster-36e4992     as cluster-0743e2b
-fetched-, merged-   see test_released_fetches.py and test_released_merges.py"""
+state-e30b8bc       0.9.0: every node of state-7d2c606 to state-36e4992, and that of test_released_module.py
+cluster-e30b8bc     as cluster-0743e2b
+
+The other fixtures are described in the test_released_*.py that use them."""
 
 import calendar
 import json
@@ -228,6 +231,10 @@ class ReleasedNotesAndQuotas(ServerTest):
         self.assert_archived_node_is_kept("36e4992", [("ended", "anna", 4), ("budget", None, 9),
                                                       ("attempts", "anna", 1), ("talk", "anna", 7)])
 
+    def test_a_node_of_0_9_0_keeps_the_same_data(self):
+        self.assert_archived_node_is_kept("e30b8bc", [("ended", "anna", 4), ("budget", None, 9),
+                                                      ("attempts", "anna", 1), ("talk", "anna", 7)])
+
     def assert_archived_node_is_kept(self, release, more_quotas):
         node = self.released_node(release).start()
         self.assertEqual(in_use(node, "dialed"), 2)
@@ -256,6 +263,9 @@ class ReleasedNotesAndQuotas(ServerTest):
     def test_calendar_quotas_of_0_8_0_keep_their_periods(self):
         self.assert_calendar_periods_are_kept("36e4992")
 
+    def test_calendar_quotas_of_0_9_0_keep_their_periods(self):
+        self.assert_calendar_periods_are_kept("e30b8bc")
+
     def assert_calendar_periods_are_kept(self, release):
         node = self.released_node(release, "calendar")
         StoppedClock(node, calendar.timegm((2026, 1, 14, 12, 5, 0)))
@@ -281,6 +291,9 @@ class ReleasedNotesAndQuotas(ServerTest):
 
     def test_irregular_phone_numbers_of_0_8_0_are_found_in_both_forms(self):
         self.assert_irregular_numbers_are_found("36e4992")
+
+    def test_irregular_phone_numbers_of_0_9_0_are_found_in_both_forms(self):
+        self.assert_irregular_numbers_are_found("e30b8bc")
 
     def assert_irregular_numbers_are_found(self, release):
         node = self.released_node(release, "argentina", 54).start()
@@ -309,6 +322,10 @@ class ReleasedNotesAndQuotas(ServerTest):
         node = restore_backup(self.released_node("36e4992")).start()
         self.assertEqual((notes_of(node), node.total("jan-tickets")), (self.BACKED_UP, 28))
 
+    def test_a_backup_of_0_9_0_is_restored(self):
+        node = restore_backup(self.released_node("e30b8bc")).start()
+        self.assertEqual((notes_of(node), node.total("jan-tickets")), (self.BACKED_UP, 28))
+
     def test_a_backup_of_0_3_0_is_restored(self):
         node = restore_backup(self.released_node("ce8e617")).start()
         self.assertEqual((notes_of(node), ask(node, "poll-1").status), (self.BACKED_UP, "DENIED"))
@@ -318,7 +335,13 @@ class ReleasedNotesAndQuotas(ServerTest):
         self.assertEqual((notes_of(node), node.total("tickets")), (self.BACKED_UP, 4990))
 
     def test_quotas_that_0_8_0_compacted_keep_their_totals_and_ids(self):
-        node = self.released_node("36e4992", "compacted")
+        self.assert_compacted_quotas_are_kept("36e4992")
+
+    def test_quotas_that_0_9_0_compacted_keep_their_totals_and_ids(self):
+        self.assert_compacted_quotas_are_kept("e30b8bc")
+
+    def assert_compacted_quotas_are_kept(self, release):
+        node = self.released_node(release, "compacted")
         StoppedClock(node, calendar.timegm((2026, 2, 3, 12, 14, 0)))
         node.start()
         retry = ask(node, "minutes", "of=202", "per=month", "by=3", "id=m8-155-1")
@@ -362,9 +385,11 @@ class ReleasedNotesAndQuotas(ServerTest):
 class ReleasedHistory(ServerTest):
     """Tests what 7d2c606 was the first release to store."""
 
+    release = "7d2c606"
+
     def setUp(self):
         super().setUp()
-        unpack("state-7d2c606.tar.xz", self.folder)
+        unpack(f"state-{self.release}.tar.xz", self.folder)
 
     def rows(self, node, command, *columns):
         done = run(TALLYCTL, "-c", node.conf, "--json", *command.split(), env=os.environ | {"TZ": "UTC0"})
@@ -410,12 +435,18 @@ class ReleasedHistory(ServerTest):
         node.ctl("verify")
 
 
+class HistoryOf090(ReleasedHistory):
+    release = "e30b8bc"
+
+
 class ReleasedOutboundRules(ServerTest):
     """Tests what d5495a8 was the first release to store."""
 
+    release = "d5495a8"
+
     def setUp(self):
         super().setUp()
-        unpack("state-d5495a8.tar.xz", self.folder)
+        unpack(f"state-{self.release}.tar.xz", self.folder)
 
     def node_on(self, month, day, scripts=""):
         node = self.node("freepbx", node="country = 49", log="keep-time = 70d", scripts=scripts)
@@ -465,6 +496,10 @@ class ReleasedOutboundRules(ServerTest):
         StoppedClock(node, calendar.timegm((2025, 3, 9, 12, 5, 0)))
         status = json.loads(node.start().ctl("--json", "status", check=False).stdout)
         self.assertEqual((status["history"]["cut_short"], node.total("days")), ("keep-size", 24))
+
+
+class OutboundRulesOf090(ReleasedOutboundRules):
+    release = "e30b8bc"
 
 
 class ReleasedJoinedCluster(JoinTest):
@@ -520,6 +555,9 @@ class ReleasedJoinedCluster(JoinTest):
     def test_a_cluster_of_0_8_0_keeps_its_data_and_releases_its_locks(self):
         self.assert_locks_are_released("36e4992", ("attempts", "anna", 2), ("talk", "anna", 8), ("prepaid", "403", 0))
 
+    def test_a_cluster_of_0_9_0_keeps_its_data_and_releases_its_locks(self):
+        self.assert_locks_are_released("e30b8bc", ("attempts", "anna", 2), ("talk", "anna", 8), ("prepaid", "403", 0))
+
     def assert_locks_are_released(self, release, *more_quotas):
         self.assert_cluster_continues(release, *more_quotas)
         for node in self.nodes:
@@ -545,6 +583,9 @@ class ReleasedJoinedCluster(JoinTest):
 
     def test_a_proof_of_admission_of_0_8_0_is_accepted(self):
         self.assert_admission_is_accepted("36e4992")
+
+    def test_a_proof_of_admission_of_0_9_0_is_accepted(self):
+        self.assert_admission_is_accepted("e30b8bc")
 
     def assert_admission_is_accepted(self, release):
         self.start_nodes(release, {"absent": "127.0.0.16", "newcomer": "127.0.0.17"}, "[etcd]\nendpoint = none")

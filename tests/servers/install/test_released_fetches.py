@@ -1,4 +1,4 @@
-"""Tests the history that nodes of 0.8.0 have fetched, in tests/released/fetched-36e4992.tar.xz.
+"""Tests the history that nodes of 0.8.0 and 0.9.0 have fetched, in tests/released/fetched-*.tar.xz.
 
 In January 2026, phone 201 used 1, 2, 4 and 8 minutes, a week apart, so a bill shows which files are missing.
 The nodes joined on 3 February, and skipped 70 blocks.
@@ -52,3 +52,7 @@ class ReleasedFetches(ReleasedNodesTest):
         node = self.member("standby")
         self.assertEqual([self.rows(node, f"report minutes --by month --since 2026-01-{day} --until 2026-02-01",
                                     "amount") for day in (16, 21)], [(4, [(8,)]), (0, [(8,)])])
+
+
+class FetchesOf090(ReleasedFetches):
+    archive = "fetched-e30b8bc.tar.xz"

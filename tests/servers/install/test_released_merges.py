@@ -1,4 +1,4 @@
-"""Tests the merges that 0.8.0 began or finished, in tests/released/merged-36e4992.tar.xz.
+"""Tests the merges that 0.8.0 and 0.9.0 began or finished, in tests/released/merged-*.tar.xz.
 
 `branch` joined `office` on 3 February 2026. Its command was killed repeatedly, and both nodes were copied in between.
 The progress of a merge is a position in the sequence of a log's items, so their order must stay.
@@ -18,12 +18,8 @@ BILL = [("201", 60), ("401", 12), ("402", 40), ("405", 20)]
 
 
 class ReleasedMerges(ReleasedNodesTest):
-    archive = "merged-36e4992.tar.xz"
+    archive, old_log = "merged-36e4992.tar.xz", "merged-c1510a7c8e70"
     addresses = {"office": 31, "branch": 32, "annex": 33, "east": 34, "west": 35}
-
-    def start(self, stage, *names):
-        self.unpack(stage)
-        return [self.member(f"{stage}/{name}").start() for name in names]
 
     def assertMerged(self, office):
         def lines(command):
@@ -49,7 +45,7 @@ class ReleasedMerges(ReleasedNodesTest):
         office, branch, _ = self.start("finished", "office", "branch", "annex")
         self.assertMerged(office)
         self.assertEqual(self.rows(office, f"report talk {JANUARY}"), (4, []))
-        self.assertEqual(branch.status()["old_logs"], ["merged-c1510a7c8e70"])
+        self.assertEqual(branch.status()["old_logs"], [self.old_log])
 
     def test_a_staged_merge_is_completed(self):
         self.assertResumes("staged")
@@ -80,3 +76,7 @@ class ReleasedMerges(ReleasedNodesTest):
     def test_a_forced_merge_keeps_its_stays_and_warnings(self):
         east, _ = self.start("forced", "east", "west")
         self.assertRoomsAreShared(east)
+
+
+class MergesOf090(ReleasedMerges):
+    archive, old_log = "merged-e30b8bc.tar.xz", "merged-ea4564b23165"

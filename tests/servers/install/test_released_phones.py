@@ -1,4 +1,4 @@
-"""Tests the data that 0.6.0 was the first release to store, in tests/released/state-3df1536.tar.xz.
+"""Tests the data that 0.6.0 was the first release to store, in tests/released/state-*.tar.xz.
 
 rules/    The outbound rules used this node from 20 January 2026, until it was killed during calls on 3 February at
           12:00 UTC. Its two nightly backups share January's history through hard links.
@@ -31,9 +31,13 @@ def rows(state, command, *columns):
 
 
 class ReleasedPhones(ServerTest):
+    release = "3df1536"
+    locked_ms = 1769860801921, 1770120003604
+    last_contact = "2026-01-15 12:00:05"
+
     def setUp(self):
         super().setUp()
-        shutil.unpack_archive(os.path.join(ROOT, "tests", "released", "state-3df1536.tar.xz"), self.folder)
+        shutil.unpack_archive(os.path.join(ROOT, "tests", "released", f"state-{self.release}.tar.xz"), self.folder)
 
     def start(self, name, *time):
         self.port = free_port()
@@ -60,8 +64,7 @@ class ReleasedPhones(ServerTest):
 
     def test_locks_stay_and_only_the_unreported_one_is_reported(self):
         node = self.start("rules", 3, 1, 12, 0, 0)
-        self.assertEqual(rows(node.state, "locks", "phone", "since_ms"),
-                         [("203", 1769860801921), ("204", 1770120003604)])
+        self.assertEqual(rows(node.state, "locks", "phone", "since_ms"), list(zip(("203", "204"), self.locked_ms)))
         hook = self.enterContext(subprocess.Popen([TALLYCTL, "-d", node.state, "locks", "--run", 'echo "$TALLY_PHONE"'],
                                                   stdout=subprocess.PIPE, text=True, preexec_fn=die_with_parent))
         self.addCleanup(hook.terminate)
@@ -88,4 +91,10 @@ class ReleasedPhones(ServerTest):
                                 "2026-01", "--utc", check=False) for state in ("state", "waiting"))
         self.assertIn("was frozen from about 2026-01-14 12:03", removed.stderr)
         self.assertIn("has been removed was out of contact from about 2026-01-15 12:00", removed.stderr)
-        self.assertIn("calls that its peers took after 2026-01-15 12:00:05", waiting.stderr)
+        self.assertIn(f"calls that its peers took after {self.last_contact}", waiting.stderr)
+
+
+class PhonesOf090(ReleasedPhones):
+    release = "e30b8bc"
+    locked_ms = 1769860801338, 1770120002575
+    last_contact = "2026-01-15 12:00:04"

@@ -61,3 +61,7 @@ class ReleasedStays(ServerTest):
 
 class StaysOf080(ReleasedStays):
     release = "36e4992"
+
+
+class StaysOf090(ReleasedStays):
+    release = "e30b8bc"

@@ -1,0 +1,60 @@
+"""Tests the gaps that nodes of 0.9.0 have learned and dismissed, in tests/released/gaps-e30b8bc.tar.xz.
+
+Restores of `sender` lost a day in December 2025 and one in January. It dismissed the second gap before the others
+joined on 3 February 2026. Each node of learned/ has a backup.
+
+learned/learner     has learned December's gap, and has one of its own from `join --drop`
+learned/dismisser   has learned those two, and dismissed December's
+waiting/learner     has not yet received the gaps of `sender`"""
+
+import shutil
+
+from support.harness import eventually
+from support.released_nodes import ReleasedNodesTest
+
+# The exit codes of the bills for December and January.
+CODES = {"sender": [4, 0], "learner": [4, 0], "dismisser": [0, 0]}
+# Each gap's cause, and whether it is inherited.
+GAPS = {"sender": [("restore", False)], "learner": [("restore", True), ("join", False)], "dismisser": [("join", True)]}
+
+
+class ReleasedGaps(ReleasedNodesTest):
+    archive = "gaps-e30b8bc.tar.xz"
+    addresses = {"sender": 41, "learner": 42, "dismisser": 43}
+    now = 2026, 2, 3, 12, 5, 0
+
+    def gaps(self, node, backup=False):
+        return [gap for gap in self.rows(node, "gaps", "cause", "inherited", backup=backup)[1] if gap[0] != "stopped"]
+
+    def codes(self, node, backup=False):
+        bills = [self.rows(node, f"bill --month {month}", "to_bill", backup=backup) for month in ("2025-12", "2026-01")]
+        self.assertEqual([rows for _, rows in bills], [[(400,), (400,)]] * 2)
+        return [code for code, _ in bills]
+
+    def test_the_files_and_backups_have_the_gaps_and_a_restore_keeps_them(self):
+        self.unpack("learned")
+        for name in self.addresses:
+            with self.subTest(node=name):
+                node = self.member(f"learned/{name}")
+                for backup in False, True:
+                    self.assertEqual((self.gaps(node, backup), self.codes(node, backup)), (GAPS[name], CODES[name]))
+                shutil.rmtree(node.state)
+                node.ctl("restore", f"{node.folder}/backup", "--skip", "0")
+                self.assertEqual(self.codes(node), CODES[name])
+
+    def test_a_dismissed_gap_does_not_return_from_a_peer_and_a_learned_one_can_be_dismissed(self):
+        nodes = sender, learner, _ = self.start("learned", *self.addresses)
+        eventually(lambda: sender.ctl("count", "hits", check=False).returncode == 0, 30, "the sender counts")
+        eventually(lambda: all(node.total("hits") == 1 for node in nodes), 30, "the nodes replicate")
+        self.assertEqual({node.name: self.gaps(node) for node in nodes}, GAPS)
+        self.assertEqual({node.name: self.codes(node) for node in nodes}, CODES)
+        learner.ctl("gaps", "--dismiss", dict(self.rows(learner, "gaps", "cause", "id")[1])["restore"])
+        self.assertEqual((self.codes(learner), self.codes(sender)), ([0, 0], CODES["sender"]))
+
+    def test_a_new_node_keeps_waiting_until_its_sender_has_started(self):
+        learner, = self.start("waiting", "learner")
+        self.assertEqual((self.gaps(learner), self.codes(learner)),
+                         ([("gaps_arriving", False), ("join", False)], [4, 4]))
+        self.member("waiting/sender").start()
+        eventually(lambda: self.gaps(learner) == GAPS["learner"], 30, "the gaps arrive")
+        self.assertEqual(self.codes(learner), CODES["learner"])
