@@ -436,8 +436,10 @@ class Usage(ServerTest):
         for name in commands():
             text = run(TALLYCTL, name, "--help").stdout.partition("Global options")[0]
             own = set(re.findall(r"(?m)^  (?:-\w, |    )(--[a-z-]+)", text))
-            others = sorted(option for option in every - general if not any(each.startswith(option) for each in own))
-            for option in others if LONG else random.sample(others, min(5, len(others))):
+            # --prefix abbreviated --prefixes before it became an option of cluster join, and still does.
+            others = sorted(every - general - own - ({"--prefix"} if "--prefixes" in own else set()))
+            abbreviations = [option for option in others if any(each.startswith(option) for each in own)]
+            for option in others if LONG else abbreviations + random.sample(others, min(5, len(others))):
                 done = run(TALLYCTL, name, f"{option}=1", check=False)
                 if "takes no value" in done.stderr:
                     done = run(TALLYCTL, name, option, check=False)
