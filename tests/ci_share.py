@@ -6,8 +6,9 @@ import pytest
 
 # These two lists have the only tests of Asterisk and money that CI leaves out.
 DEPLOYMENTS = ("test_deployments.py",)  # They wait for failovers, with several Asterisks each.
-# These build 0.5.0, 0.6.0 or 0.7.0. CI does test the data and include files of those releases.
+# These build a release from 0.5.0 to 0.8.0. CI does test the data and include files of those releases.
 BUILD_OLDER_RELEASES = (
+    "test_absent_member.py::AbsentMember::test_beside_the_last_release",
     "test_backup_history.py::Billing::test_0_5_0_",
     "test_call_leases.py::WithAnOlderPeer",
     "test_ctl_report_outages.py::Outages::test_0_5_0_",
@@ -16,15 +17,23 @@ BUILD_OLDER_RELEASES = (
     "test_downgrade.py::Downgrade::test_the_steps_for_0_5_0",
     "test_downgrade.py::Downgrade::test_the_steps_for_0_6_0",
     "test_downgrade.py::Downgrade::test_the_steps_for_0_7_0",
+    "test_downgrade.py::Downgrade::test_the_steps_for_0_8_0",
     "test_fetch_beside_release.py",
     "test_history_start.py::HistoryStart::test_a_start_that_is_stale",
+    "test_learned_gaps.py::BesideRelease",
     "test_merge.py::Contents::test_a_peer_of_0_7_0",
+    "test_merge_comparison.py::Comparison::test_0_8_0_",
+    "test_merge_prefix.py::Archive::test_a_merge_that_0_8_0_began",
+    "test_merge_prefix.py::Archive::test_a_merge_with_an_archive_stops_0_8_0",
+    "test_merge_prefix.py::Renaming::test_a_resumed_merge_keeps_its_prefix_and_stops_0_8_0",
     "test_minutes_upgrade.py::Releases::test_a_released_node",
     "test_outbound_rules.py::OnAsterisk::test_node_of_the_last_release",
     "test_outbound_rules.py::OnFreepbx::test_node_of_the_last_release",
     "test_payments.py::TwoNodes::test_each_interface_keeps_the_ids_of_the_last_release",
     "test_phone_locks.py::Locks::test_a_lock_of_the_last_release",
     "test_phones_beside_release.py",
+    "test_site_prefix.py::OnAsterisk::test_a_node_of_0_8_0",
+    "test_site_prefix.py::OnFreepbx::test_a_node_of_0_8_0",
     "test_warning_tone.py::Releases::test_a_node_that_predates_the_tone",
 )
 
@@ -76,7 +85,7 @@ KEPT = (
     "test_network.py::Network::test_nodes_that_are_apart_count_on",
     "test_network.py::Wire",
     "test_rot.py::Rot::test_a_peer_gets_a_checkpoint",
-    "test_upgrade.py::MidCall::test_a_rolling_upgrade_from_0_8_0",
+    "test_upgrade.py::MidCall::test_a_rolling_upgrade_from_0_9_0",
 )
 
 

@@ -11,8 +11,8 @@ from support.fake_systemd import TALK, DialingCall
 from support.harness import BIN, call, eventually, free_port, run
 from support.http_api import api_settings, request, token, wait_serving
 from support.page import blocks_of
-from support.releases import (WITH_LATE_FAIL, WITH_MERGES, WITH_MINUTES, WITH_NOTE_LOCKS, WITH_REPORTS, WITH_RULES,
-                              WITH_STAYS, SystemdMember, programs_of)
+from support.releases import (WITH_LATE_FAIL, WITH_MERGES, WITH_MINUTES, WITH_NOTE_LOCKS, WITH_PREFIXES, WITH_REPORTS,
+                              WITH_RULES, WITH_STAYS, SystemdMember, programs_of)
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -78,10 +78,15 @@ class Downgrade(Cluster):
 
     def assert_new_settings_are_named(self, programs):
         sections = "".join(re.search(r"(?ms)^## Downgrade$.*?(?=^## |\Z)", text_of(page))[0] for page in PAGES)
-        steps = re.match(rf"(?ms).*?^### {heading_for(programs)}$.*?^#", sections)[0]
+        # A release without a heading has only the general steps, which precede the first one.
+        own = re.match(rf"(?ms).*?^### {heading_for(programs)}$.*?^#", sections)
+        steps = own[0] if own else sections.partition("\n### ")[0]
         current, older = (settings_of(each, self.nodes[0]) for each in (BIN, programs))
         self.assertIn("drain-time", current)
         self.assertEqual([name for name in current - older if f"`{name}" not in steps], [])
+
+    def test_the_steps_for_0_9_0_keep_calls_and_data(self):
+        self.downgrade(WITH_PREFIXES)
 
     def test_the_steps_for_0_8_0_keep_calls_and_data(self):
         self.downgrade(WITH_MERGES)

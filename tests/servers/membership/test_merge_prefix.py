@@ -270,7 +270,6 @@ class Archive(InterruptedTest):
     def test_this_month_and_the_last_arrive_also_if_the_merge_is_resumed_a_month_later(self):
         office, branch = self.sites_with_archived_calls()
         self.interrupt(branch, office, "events=")
-        self.assertStopsTheLastRelease(branch)
         self.clock.elapse(30 * DAY)
         moved = [path.rename(path.with_name(f"moved-{path.name}")) for path in branch.archive.glob("*.log")]
         self.assertIn("Mount or restore the archive", self.join(branch, None, "--merge", code=1))
@@ -292,6 +291,11 @@ class Archive(InterruptedTest):
         self.join(branch, office, *PREFIX)
         wait_in_sync(office, branch)
         self.assertEqual((bill(office), stays(office, "b-401")), ((85, 0), [45]))
+
+    def test_a_merge_with_an_archive_stops_0_8_0(self):
+        office, branch = self.sites_with_archived_calls()
+        self.interrupt(branch, office, "events=")
+        self.assertStopsTheLastRelease(branch)
 
     def test_a_merge_that_0_8_0_began_resumes_without_the_archive(self):
         office, branch = self.sites_with_archived_calls()

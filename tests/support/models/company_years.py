@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from support.fetched_history import FetchingNode, FetchTest
 from support.harness import BIN, call, eventually
-from support.releases import WITH_MERGES, programs_of
+from support.releases import WITH_MERGES, WITH_PREFIXES, programs_of
 from support.shifted_clock import DAY, HOUR
 from support.timed_nodes import iso, wait_in_sync
 
@@ -65,7 +65,9 @@ class Company:
         self.first_day = self.complete_from = self.today()
         self.story: list[str] = []
         self.verdicts: Counter[str] = Counter()
-        self.members = [self.machine(programs_of(WITH_MERGES) if self.random.random() < 0.3 else BIN)]
+        draw = self.random.random()
+        release = WITH_MERGES if draw < 0.3 else WITH_PREFIXES if draw < 0.5 else None
+        self.members = [self.machine(programs_of(release) if release else BIN)]
 
     def today(self) -> int:
         return self.clock.now() // DAY
