@@ -6,6 +6,7 @@ from collections import Counter
 from pathlib import Path
 
 PATH = Path(__file__).with_suffix(".toml")
+DIRECTORIES = ("servers", "asterisk", "support")
 REASONS = ("wording", "internal-detail", "wrong-result")
 
 
@@ -37,9 +38,9 @@ def apply_entry(entry: dict[str, str], tests: Path) -> str:
     if len(reasons) != 1 or entry.keys() != {"in", "old", "new", *reasons}:
         raise ValueError(f"expected the keys in, old, new and one of {', '.join(REASONS)}")
     file, *names = entry["in"].split("::")
-    paths = [path for directory in ("servers", "asterisk", "support") for path in (tests / directory).rglob(file)]
+    paths = [path for path in tests.rglob(file) if path.relative_to(tests).parts[0] in DIRECTORIES]
     if len(paths) != 1:
-        raise ValueError(f"the release has {len(paths)} files of that name")
+        raise ValueError(f"the release has {len(paths)} files of that name; it may begin with a directory")
     source = replace_once(paths[0].read_text(encoding="utf-8"), names, entry["old"], entry["new"])
     if file.endswith(".py"):
         ast.parse(source, file)

@@ -40,8 +40,13 @@ def check_out(release: str, suite: selection.Suite, tree: Path) -> None:
                    check=True)
     for directory in {parent for path in paths for parent in Path(path).parents}:
         for entry in (ROOT / directory).iterdir():
-            if not (tree / directory / entry.name).exists():
-                (tree / directory / entry.name).symlink_to(entry)
+            if (target := tree / directory / entry.name).exists():
+                continue
+            # Tests install parts of deploy/ with cp -R and then edit them, which a link would pass on to the clone.
+            if directory.parts:
+                subprocess.run(["cp", "-a", entry, target], check=True)
+            else:
+                target.symlink_to(entry)
 
 
 def exists(test: str, files: dict[str, Path]) -> bool:

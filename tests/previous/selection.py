@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-LAST_RELEASE = "36e4992"
+LAST_RELEASE = "e30b8bc"
 
 FILES = [
     # tallyctl
@@ -11,10 +11,10 @@ FILES = [
     "test_ctl_token.py", "test_retire.py", "test_tallyctl.py",
     # reports and history
     "test_archive.py", "test_ctl_log_gaps.py", "test_ctl_report.py", "test_http_api_history.py",
-    "test_ctl_history_ranges.py", "test_ctl_report_gaps.py",
+    "test_ctl_history_ranges.py", "test_ctl_report_gaps.py", "test_ctl_gaps.py",
     # the client API and the HTTP API
     "test_client_api.py", "test_http_api.py", "test_http_api_audit.py", "test_http_api_clients.py",
-    "test_http_api_reports.py",
+    "test_http_api_reports.py", "test_http_api_users.py",
     # the console's routes
     "test_http_api_actions.py", "test_http_api_feedback.py", "test_http_api_imports.py", "test_http_api_supervisor.py",
     # imports
@@ -29,14 +29,16 @@ FILES = [
     "test_ctl_report_outages.py", "test_ctl_statement.py", "test_http_api_phone_search.py", "test_http_api_phones.py",
     "test_http_api_undo.py", "test_payments.py", "test_phone_locks.py", "test_phone_refusals.py", "test_phone_terms.py",
     "test_prepaid_beside_caps.py", "test_upgrade_locks.py", "test_waiting_commands.py",
-    "test_phone_settings.py", "test_phones_at_capacity.py", "test_join_phone_settings.py",
+    "test_phone_settings.py", "test_phones_at_capacity.py", "test_join_phone_settings.py", "test_month_bill.py",
     # stays
     "test_check_out_slips.py", "test_hotel.py", "test_stays.py", "test_stay_bills.py",
     # merges
-    "test_merge.py", "test_merge_phones.py",
+    "test_merge.py", "test_merge_phones.py", "test_merge_comparison.py", "test_merge_prefix.py", "test_join_advice.py",
     # the front desk
     "test_console_front_desk.py", "test_console_phones.py", "test_console_undo.py", "test_console_phone_settings.py",
-    "test_console_stays.py", "test_console_desk_usability.py",
+    "test_console_stays.py", "test_console_desk_usability.py", "test_console_bill.py", "test_console_desk_pages.py",
+    # the FreePBX module
+    "test_module_console.py", "test_module_pages.py", "test_module_setup.py",
     # the guard's requests
     "test_call_leases.py", "test_meter_durations.py", "test_time_left.py",
 ]
@@ -45,7 +47,8 @@ FILES = [
 LONG_FILES = ["test_agicall.py", "test_backup.py", "test_backup_rotation.py", "test_clock_and_erasure.py",
               "test_ctl_doctor.py", "test_ctl_fsck.py", "test_ctl_status.py", "test_dated_names.py",
               "test_import_properties.py", "test_metrics.py", "test_restore_dated.py", "test_retention.py",
-              "test_watch.py", "test_backup_history.py", "test_history_fetch.py", "test_history_start.py"]
+              "test_watch.py", "test_backup_history.py", "test_history_fetch.py", "test_history_start.py",
+              "test_absent_member.py", "test_import_fuzz.py", "test_learned_gaps.py"]
 
 # Only long runs include these tests of FILES. They need load, large data, precise timing or the build of a release.
 # Each entry is a prefix of FILE::CLASS::TEST.
@@ -91,26 +94,31 @@ LONG_TESTS = [
     "test_tally_agi.py::TallyAgi::test_agistatus_is_failure_if_no_node_can_be_reached",
     "test_tally_agi.py::TallyAgi::test_the_next_node_takes_the_call_if_the_first_one_is_down",
     "test_tallyctl.py::Tallyctl::test_the_log_of_a_node_under_load",
-    # These build 0.5.0, 0.6.0 or 0.7.0.
+    # These build a release from 0.5.0 to 0.8.0.
     "test_call_leases.py::WithAnOlderPeer",
     "test_ctl_report_outages.py::Outages::test_0_5_0_",
     "test_ctl_report_outages.py::Removals::test_an_outage_and_a_membership_that_end_during_a_downgrade",
     "test_ctl_statement.py::Upgrade",
     "test_merge.py::Contents::test_a_peer_of_0_7_0",
+    "test_merge_comparison.py::Comparison::test_0_8_0_",
+    "test_merge_prefix.py::Renaming::test_a_resumed_merge_keeps_its_prefix_and_stops_0_8_0",
     "test_outbound_rules.py::OnAsterisk::test_node_of_the_last_release",
     "test_outbound_rules.py::OnFreepbx::test_node_of_the_last_release",
     "test_payments.py::TwoNodes::test_each_interface_keeps_the_ids_of_the_last_release",
     "test_phone_locks.py::Locks::test_a_lock_of_the_last_release",
+    "test_site_prefix.py::OnAsterisk::test_a_node_of_0_8_0",
+    "test_site_prefix.py::OnFreepbx::test_a_node_of_0_8_0",
     "test_warning_tone.py::Releases::test_a_node_that_predates_the_tone",
 ]
 
-# Minutes, the guard, the outbound rules and their recipes
+# Minutes, the guard, the outbound rules and their recipes, the FreePBX module and a site's prefix
 ASTERISK_TESTS = [
     "test_minutes.py", "test_minutes_ledger.py", "test_freepbx_rules.py", "test_outbound_recipes.py",
     "test_unwanted_calls.py", "test_minutes_guard.py", "test_minutes_totals.py", "test_outbound_rules.py",
     "test_phone_page.py", "test_prepaid_routes.py", "test_rules_with_limits.py", "test_shared_caps.py",
     "test_bypasses.py", "test_emergency_rule.py", "test_guard_faults.py", "test_manual_locks.py", "test_payer.py",
     "test_rules_in_routes.py", "test_warning_tone.py", "test_listening.py", "test_payer_recipes.py",
+    "test_freepbx_module.py", "test_month_bill.py", "test_site_prefix.py",
     "test_recipes.py::Recipes::test_full_trunk_or_customer_limit_blocks_dialling_until_a_call_ends",
     "test_recipes.py::Recipes::test_monthly_quota_of_the_quotas_page_blocks_only_the_phone_that_used_it_up",
     "test_recipes.py::Recipes::test_sim_card_is_used_until_its_minutes_run_out_and_partial_minutes_round_up",
@@ -133,6 +141,9 @@ GUARD_AND_RULES_TESTS = [
     "test_outbound_rules.py::OnAsterisk::test_endpoint_is_named_in_settings_and_the_route_learns_the_cause",
     "test_outbound_rules.py::OnAsterisk::test_lock_of_the_caller_ends_a_call_without_minutes_that_a_colleague_pays_for",
 ]
+# Since 0.9.0, they also send a site's prefix, and the FreePBX module has a file of its own.
+PREFIX_TESTS = ["test_site_prefix.py::OnAsterisk::test_own_meters_and_requests_get_the_key"]
+PREFIX_AND_MODULE_LONG_TESTS = ["test_site_prefix.py::OnFreepbx", "test_freepbx_module.py"]
 
 
 class Suite(NamedTuple):
@@ -150,7 +161,8 @@ SUITES = {
     "servers": Suite("servers", FILES, LONG_FILES, ["deploy/docs/dialplan.md"],
                      markers="not (long or alone or slow or faults or breakage)"),
     "asterisk": Suite("asterisk", ASTERISK_TESTS, [], ["deploy/docs"]),
-    "old-includes": Suite("asterisk", OLD_INCLUDES_TESTS + GUARD_AND_RULES_TESTS, OLD_INCLUDES_LONG_TESTS,
+    "old-includes": Suite("asterisk", OLD_INCLUDES_TESTS + GUARD_AND_RULES_TESTS + PREFIX_TESTS,
+                          OLD_INCLUDES_LONG_TESTS + PREFIX_AND_MODULE_LONG_TESTS,
                           ["deploy/docs", "deploy/asterisk"], verbatim=True),
     "includes-0.5.0": Suite("asterisk", OLD_INCLUDES_TESTS, OLD_INCLUDES_LONG_TESTS,
                             ["deploy/docs", "deploy/asterisk"], verbatim=True, release="d5495a8"),

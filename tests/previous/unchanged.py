@@ -3,7 +3,9 @@
 A test is unchanged only if everything that it depends on is unchanged too: its markers, the rest of its class, every
 definition that it reaches by name in any module, conftest.py, pytest's settings, and the data files that it names.
 Comments and formatting do not count. A script that a test runs counts as a data file, so its imports are not followed.
-A page of the manual counts as changed only if one of its examples is no longer in the manual.
+A page of the manual counts as changed only if its dialplans differ, or if another of its examples has left the manual.
+
+The programs and the include files are under test, so they do not count: both copies of a test run against today's.
 """
 
 import ast
@@ -22,6 +24,8 @@ ON_IMPORT = ""
 IMPLICIT_NAME = re.compile(r"pytest\w+|collect_ignore\w*|set_?up\w*|tear_?down\w*|__test__", re.I)
 # An example is a fenced block, an indented line or an inline command.
 EXAMPLE = re.compile(r"^```(?s:.*?)^```$|^    .+$|`tallyctl [^`]+`", re.M)
+# Tests load a page's dialplans into Asterisk. If one has moved or been added, today's test runs another dialplan.
+DIALPLAN = re.compile(r"^ *((exten|same) *=>|TALLY\w* *=|#(try)?include )", re.M)
 
 
 class Definition(NamedTuple):
@@ -44,7 +48,8 @@ def name_defined_by(statement: ast.stmt) -> str:
 
 
 class Module:
-    """The top-level definitions of a Python file by name. Each test is a definition too, named CLASS::TEST."""
+    """The top-level definitions of a Python file by name. Each test is a definition too, named CLASS::TEST.
+    So is each test that a class inherits within the file."""
 
     def __init__(self, path: Path, tests: Path) -> None:
         self.path, self.tests = path, tests
@@ -69,6 +74,10 @@ class Module:
     def add_class(self, node: ast.ClassDef) -> None:
         for test in filter(is_test, node.body):
             self.add(f"{node.name}::{test.name}", test, node.name)
+        for base in (each.id for each in node.bases if isinstance(each, ast.Name)):
+            for inherited in [name for name in self.definitions if name.startswith(f"{base}::")]:
+                self.definitions[node.name + inherited.removeprefix(base)].append(
+                    Definition(inherited, [(self.path, inherited), (self.path, node.name)], set()))
         # The tests of a class depend on each other only if they share state, or if one calls another.
         if "ordered" not in self.attributes and "setUpClass" not in ast.dump(node):
             node.body = [each for each in node.body if not is_test(each) or each.name in self.attributes]
@@ -113,6 +122,11 @@ def examples_in(*pages: Path) -> set[str]:
     return {example for page in pages for example in EXAMPLE.findall(page.read_text(encoding="utf-8"))}
 
 
+def keeps_examples(released: Path, current: Path) -> bool:
+    before, after = examples_in(released), examples_in(current) if current.is_file() else set()
+    return not any(map(DIALPLAN.search, before ^ after)) and before <= examples_in(*current.parent.glob("*.md"))
+
+
 def changed_data(released: Path, today: Path) -> set[str]:
     """Returns the names by which a test could refer to a released file that has changed: its own or its directory's."""
     names = set()
@@ -124,12 +138,17 @@ def changed_data(released: Path, today: Path) -> set[str]:
                 continue
             if current.is_file() and current.read_bytes() == path.read_bytes():
                 continue
-            if path.suffix == ".md" and examples_in(path) <= examples_in(*current.parent.glob("*.md")):
+            if path.suffix == ".md" and keeps_examples(path, current):
                 continue
             names.add(path.name)
             # Tests name each module, page or picture that they use, but may read other files by their directory.
             if path.suffix not in (".py", ".md", ".png", ".svg"):
                 names.update(path.parent.relative_to(released).parts[1:])
+        # Asterisk loads every file of a directory, so today's tests may pass only because of a new one.
+        relative = Path(directory).relative_to(released)
+        if any(name.endswith(".conf") for name in files) and any(
+                path.name not in files for path in (today / relative).glob("*.conf")):
+            names.update(relative.parts[1:])
     return names
 
 

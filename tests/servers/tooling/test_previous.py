@@ -180,16 +180,19 @@ class Amendments(SampleRelease):
 
 
 class UnchangedTests(ServerTest):
-    def changed_by(self, file, old, new):
-        """Edits one file of SUITE, and returns the tests that must then run again."""
+    def unchanged_by(self, file, old, new):
+        """Edits one file of SUITE or adds one, and returns the tests that need not run again."""
         released, today = (Path(tempfile.mkdtemp(dir=self.folder)) for _ in range(2))
-        self.assertEqual(SUITE[file].count(old), 1, old)
-        for root, suite in (released, SUITE), (today, SUITE | {file: SUITE[file].replace(old, new)}):
+        before = SUITE.get(file, "")
+        self.assertEqual(before.count(old), 1, old)
+        for root, suite in (released, SUITE), (today, SUITE | {file: before.replace(old, new)}):
             for name, text in suite.items():
                 (root / "tests" / name).parent.mkdir(parents=True, exist_ok=True)
                 (root / "tests" / name).write_text(text)
-        unchanged = unchanged_tests([released / "tests" / TESTS], released, today)
-        return ALL - {name.rpartition("::test_")[2] for name in unchanged}
+        return set(unchanged_tests([released / "tests" / TESTS], released, today))
+
+    def changed_by(self, file, old, new):
+        return ALL - {name.rpartition("::test_")[2] for name in self.unchanged_by(file, old, new)}
 
     def test_a_test_that_was_edited_marked_or_removed_runs(self):
         for old, new in (("Node().start()", "Node()"), ("def test_node", "def test_renamed"),
@@ -208,6 +211,21 @@ class UnchangedTests(ServerTest):
                 (TESTS, "append(1)", "append(2)", {"first", "second"})):
             self.assertEqual(self.changed_by(file, old, new), expected, new)
 
+    def test_an_inherited_test_runs_if_it_or_the_inheriting_class_has_changed(self):
+        with mock.patch.dict(SUITE, {TESTS: SUITE[TESTS] + "class Heir(Independent):\n    size = 1\n"}):
+            for old, new, expected in (("size = 1", "size = 1  # a comment", {"node", "data"}),
+                                       ("Node().start()", "Node()", {"data"}),
+                                       ("size = 1", "size = 1\n    def test_node(self): pass", {"data"}),
+                                       ("size = 1", "size = 2", set()), ("self.total = 0", "self.total = 1", set())):
+                unchanged = {name.rpartition("::test_")[2] for name in self.unchanged_by(TESTS, old, new)
+                             if "::Heir::" in name}
+                self.assertEqual(unchanged, expected, new)
+
+    def test_a_new_file_in_a_configuration_directory_runs_the_tests_that_load_it(self):
+        with mock.patch.dict(SUITE, {"lists/first.conf": ""}):
+            self.assertEqual(self.changed_by("lists/second.conf", "", "[new]"), {"data"})
+            self.assertEqual(self.changed_by("other/second.conf", "", "[new]"), set())
+
     def test_a_page_runs_only_its_own_tests_and_only_if_an_example_has_changed(self):
         page = "Prose\n```\nfenced\n```\n    indented\nRun `tallyctl inline`.\n"
         files = {TESTS: SUITE[TESTS].replace("Node().start()", "Node().start('docs/used.md')"),
@@ -217,6 +235,14 @@ class UnchangedTests(ServerTest):
                 self.assertEqual(self.changed_by("docs/used.md", old, "new"), {"node"}, old)
             self.assertEqual(self.changed_by("docs/used.md", "Prose", "Text\n    another example"), set())
             self.assertEqual(self.changed_by("docs/other.md", "unrelated", "new"), set())
+
+    def test_a_page_that_has_lost_or_gained_a_dialplan_runs_its_tests(self):
+        dialplan = "```\nexten => s,1,Gosub(tally-rules,s,1)\n```\n"
+        files = {TESTS: SUITE[TESTS].replace("Node().start()", "Node().start('docs/used.md')"),
+                 "docs/used.md": "Prose\n" + dialplan, "docs/other.md": dialplan}
+        with mock.patch.dict(SUITE, files):
+            self.assertEqual(self.changed_by("docs/used.md", dialplan, "See other.md."), {"node"})
+            self.assertEqual(self.changed_by("docs/used.md", "Prose", "```\nTALLY_NEW=yes\n```"), {"node"})
 
     def test_a_change_that_applies_to_all_tests_runs_them_all(self):
         for file, old, new in ((TESTS, "mark.cluster", "mark.long"), ("conftest.py", "yield", "return"),
