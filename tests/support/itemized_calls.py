@@ -7,9 +7,13 @@ from support import phones
 from support.harness import call
 
 
-def dial_itemized(node, phone, settings, minutes):
+def details_of(minutes, route, number=""):
+    return f"call-details={60 * minutes}/{number}/{f'[{route}]' if route else ''}{uuid.uuid4()}"
+
+
+def dial_itemized(node, phone, settings, minutes, route=None):
     """Works like dial_out(), and adds call-details to each count."""
-    details = f"call-details={60 * minutes}//{uuid.uuid4()}"
+    details = details_of(minutes, route)
 
     def send(target, verb, args):
         return call(target, verb, (*args, details) if verb == "count" else args)
@@ -18,9 +22,9 @@ def dial_itemized(node, phone, settings, minutes):
         return phones.dial_out(node, phone, settings, minutes)
 
 
-def meter(node, phone, minutes, *quotas):
+def meter(node, phone, minutes, *quotas, route=None, number=""):
     """Counts one channel's call in each quota, such as "minutes,per=week", as tally-minutes does."""
-    details = f"call-details={60 * minutes}//{uuid.uuid4()}"
+    details = details_of(minutes, route, number)
     for quota in quotas:
         result = call(node, "count", (*quota.split(","), f"of={phone}", f"by={minutes}", details))
         assert result.variables["TALLY_STATUS"] == "FINAL", result.variables

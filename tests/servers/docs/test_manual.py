@@ -348,7 +348,10 @@ class Json(Cluster):
             node.ctl(*command.split())
         self.ask("stays", node, "stays", "302")
         run(AGICALL, node.url("count"), "minutes", "of=303")
-        self.ask("bill", node, "bill")
+        run(AGICALL, node.url("count"), "minutes", "of=303", "call-details=42//[abroad]call.2")
+        for options in (), ("--by", "route"):
+            self.ask("bill", node, "bill", *options)
+            self.ask("stays", node, "stays", "303", *options)
         self.ask("count", node, "count", "entry-1", "--once", "4930123456", "--vote", "entries")
         self.ask("votes", node, "votes")
         self.ask("votes", node, "votes", "entries")
@@ -356,7 +359,7 @@ class Json(Cluster):
         # On every day of a month, at least one end of this range makes the row partial.
         self.ask("report", node, "report", "tries", "--by", "month", "--since", "1h", "--until", "tomorrow 00:01")
         self.ask("report", node, "report", "trunk")
-        run(AGICALL, node.url("count"), "credit", "of=201", "call-details=42/5550100/call.1")
+        run(AGICALL, node.url("count"), "credit", "of=201", "call-details=42/5550100/[abroad]call.1")
         self.ask("report", node, "report", "credit")
         self.ask("statement", node, "statement", "credit")
         self.ask("get", node, "get", "hits")

@@ -98,6 +98,67 @@ class Bills(FrontDesk):
 
 
 @pytest.mark.sanitized
+class Routes(FrontDesk):
+    tokens = token("prepaid", read="prepaid", history="prepaid")
+
+    def setUp(self):
+        super().setUp()
+        pay(self.server, "201", 60)
+        meter(self.server, "201", 4, "minutes,per=month", "prepaid", route="abroad", number="00442079460000")
+        for phone, minutes, route in ("201", 8, "abroad"), ("201", 30, "-local"), ("201", 3, None), ("203", 5, None):
+            meter(self.server, phone, minutes, "minutes,per=month", route=route)
+
+    def csv(self, *command):
+        return self.server.ctl(*command, "--format", "csv").stdout.splitlines()
+
+    def test_the_routes_and_the_rest_add_up_to_the_bill(self):
+        self.assertEqual(self.csv("bill", "--by", "route"), [
+            "type,of,route,minutes,prepaid,to_bill",
+            'phone,"201","\'-local",30,0,30', 'phone,"201","abroad",12,4,8', 'phone,"201","",3,0,3',
+            'phone,"203","",5,0,5', 'total,"","\'-local",30,0,30', 'total,"","abroad",12,4,8', 'total,"","",8,0,8'])
+        self.assertEqual(self.csv("bill"), ["type,of,minutes,prepaid,to_bill", 'phone,"201",45,4,41',
+                                            'phone,"203",5,0,5', 'total,"",50,4,46'])
+        response = self.http("GET", "bill")
+        routes = [{"route": "-local", "minutes": 30, "to_bill": 30}, {"route": "abroad", "minutes": 12, "to_bill": 8}]
+        self.assertEqual([row.get("routes") for row in (*response["rows"], response["total"])],
+                         [[*routes, {"minutes": 3, "to_bill": 3}], None, [*routes, {"minutes": 8, "to_bill": 8}]])
+        self.assert_described()
+        for command in ["bill"], ["stays", "201"]:
+            done = self.server.ctl(*command, "--by", "day", check=False)
+            self.assertEqual((done.returncode, "expected route" in done.stderr), (2, True))
+
+    def test_a_stay_has_its_routes_and_credit_without_a_call_is_in_the_rest(self):
+        self.server.ctl("count", "prepaid", "--of", "201", "--by", "5", "--per", "none")
+        printed = ("45 used, 9 prepaid, 36 to bill\nroute        -local: 30 to bill\n"
+                   "route        abroad: 8 to bill\nno route     -2 to bill\n")
+        self.assertIn(printed, self.server.ctl("check-out", "201").stdout)
+        self.assertIn(printed, self.server.ctl("statement", "--of", "201", "--stay", "last").stdout)
+        self.assertNotIn("route", self.server.ctl("check-out", "203").stdout)
+        self.assertEqual([line.split(",", 3)[3] for line in self.csv("stays", "201", "--by", "route")],
+                         ["route,minutes,prepaid,to_bill", '"",0,0,0', '"\'-local",30,0,30', '"abroad",12,4,8',
+                          '"",3,5,-2'])
+        current, last = self.http("GET", "phone/stays?phone=201")["stays"]
+        self.assertEqual((current.get("routes"), last["routes"][-1]), (None, {"minutes": 3, "to_bill": -2}))
+        self.assertNotIn("routes", self.http("GET", "phone/stays?phone=201", user="prepaid")["stays"][1])
+        self.assert_described()
+
+    def test_a_statement_has_the_route_in_its_last_column_and_not_in_the_call_id(self):
+        for options in ["minutes"], ["--stay", "this"]:
+            header, first = self.csv("statement", *options, "--of", "201")[:2]
+            self.assertRegex(header, ",number,call_id,text,route$")
+            self.assertRegex(first, r',240,"00442079460000","\.\.[-0-9a-f]{22,}","","abroad"$')
+        rows = self.http("GET", "statements/minutes?of=201")["rows"]
+        self.assertEqual([row.get("route") for row in rows], ["abroad", "abroad", "-local", None, None])
+        self.assert_described()
+
+    def test_a_top_up_of_an_allowance_of_0_pays_for_no_call(self):
+        rules = {"MONTHLY_MINUTES": "0"}
+        self.server.ctl("add", "minutes", "-60", "--of", "204", "--per", "month", "--reason", "more")
+        self.assertEqual(dial_itemized(self.server, "204", rules, 40, "abroad"), "allowed")
+        self.assertRegex(self.server.ctl("check-out", "204").stdout, "(?s)abroad: 40 to bill.*an unused top-up of 20")
+
+
+@pytest.mark.sanitized
 class Months(ServerTest):
     def start(self, log="keep-time = 3650d"):
         self.pbx = self.node(workers=1, log=log)

@@ -23,12 +23,30 @@ from support.shifted_clock import DAY, ShiftedClock
 REASONS = "paid", "check-out", "reset", "set to 0", "undo", "late: check-out"
 PERIODS = {"minutes": "month", "outbound": "month", "prepaid": "none"}
 RECEIPTS = 31 * DAY
+ROUTES = "national", "abroad", "international-pr", None
+Call = collections.namedtuple("Call", "minutes is_prepaid route")
+
+
+def ledger_by_route(calls):
+    """Returns the minutes and the minutes to bill of each route. None is the rest."""
+    sums = collections.defaultdict(collections.Counter)
+    for call in calls:
+        sums[call.route].update(minutes=call.minutes, to_bill=call.minutes * (not call.is_prepaid))
+    return {route: (each["minutes"], each["to_bill"]) for route, each in sums.items()}
+
+
+def billed_by_route(bill):
+    """Returns the same for a stay or a month, whose routes and rest must add up to it."""
+    routes = bill.get("routes", [bill])
+    for member in "minutes", "to_bill":
+        assert sum(each[member] for each in routes) == bill[member], bill
+    return {each.get("route"): (each["minutes"], each["to_bill"]) for each in routes if each["minutes"]}
 
 
 @dataclasses.dataclass
 class Room:
     name: str
-    # The calls of each stay, as (counted minutes, was prepaid). The open stay is the last one.
+    # The calls of each stay that have counted minutes. The open stay is the last one.
     stays: list = dataclasses.field(default_factory=lambda: [[]])
     totals: collections.Counter = dataclasses.field(default_factory=collections.Counter)
     cleared: dict | None = None  # what an undo restores, if there is a check-out to undo
@@ -58,7 +76,7 @@ class Hotel(Cluster):
                                 "FAULTY": member.orders.path}
         self.acquainted(self.members)
         self.rooms = [Room("201"), Room("Suite")]
-        self.months = collections.Counter()
+        self.months = collections.defaultdict(list)
         self.interrupted = 0
 
     @staticmethod
@@ -92,14 +110,15 @@ class Hotel(Cluster):
         rules = {"MONTHLY_MINUTES": room.cap, "MONTHLY_CALLS": "9999", "PREPAID": room.name if room.prepaid else "9"}
         may_call = ((room.cap in ("", "unlimited") or room.totals["minutes"] < int(room.cap))
                     and (not room.prepaid or room.totals["prepaid"] < 0))
-        self.assertEqual(dial_itemized(node, room.name, rules, minutes) == "allowed", may_call)
+        route = random.choice(ROUTES)
+        self.assertEqual(dial_itemized(node, room.name, rules, minutes, route) == "allowed", may_call)
         if may_call:
             room.last_minutes = minutes
             room.totals.update(outbound=1, prepaid=minutes * room.prepaid)
         if may_call and room.cap:
-            room.stays[-1].append((minutes, room.prepaid))
+            room.stays[-1].append(Call(minutes, room.prepaid, route))
             room.totals.update(minutes=minutes)
-            self.months[room.name, self.month()] += minutes
+            self.months[room.name, self.month()].append(room.stays[-1][-1])
 
     def correct(self, node, room, name, amount):
         body = {"of": room.name, "per": PERIODS[name], "by": amount, "reason": random.choice(REASONS), "force": True}
@@ -177,19 +196,17 @@ class Hotel(Cluster):
 
     def check_bills(self, node, room):
         stays = self.http(node, "GET", f"phone/stays?phone={room.name}")["stays"][::-1]
-        self.assertEqual([stay["to_bill"] for stay in stays],
-                         [sum(minutes for minutes, prepaid in calls if not prepaid) for calls in room.stays])
+        self.assertEqual(list(map(billed_by_route, stays)), list(map(ledger_by_route, room.stays)))
         for stay, calls in zip(stays, room.stays):
             rows = self.http(node, "GET", f"statements/minutes?of={room.name}&stay={stay['id']}")["rows"]
-            self.assertEqual([row["amount"] for row in rows if row["type"] == "call"], [each for each, _ in calls])
-        billed = 0
-        for month in (month for name, month in self.months if name == room.name):
+            self.assertEqual([(row["amount"], row.get("route")) for row in rows if row["type"] == "call"],
+                             [(call.minutes, call.route) for call in calls])
+        totals = []
+        for month, calls in ((month, calls) for (name, month), calls in self.months.items() if name == room.name):
             rows = self.http(node, "GET", f"reports/minutes?of={room.name}&by=month&month={month}")["rows"]
-            self.assertEqual([row["amount"] for row in rows], [self.months[room.name, month]])
-            billed += rows[0]["amount"]
-        self.assertEqual(sum(stay["minutes"] for stay in stays), billed)
-        totals = [self.http(node, "GET", f"bill?of={room.name}&month={month}")["total"]
-                  for name, month in self.months if name == room.name]
+            self.assertEqual([row["amount"] for row in rows], [sum(call.minutes for call in calls)])
+            totals.append(self.http(node, "GET", f"bill?of={room.name}&month={month}")["total"])
+            self.assertEqual(billed_by_route(totals[-1]), ledger_by_route(calls))
         for member in "minutes", "to_bill":
             self.assertEqual(sum(total[member] for total in totals), sum(stay[member] for stay in stays))
 
@@ -242,7 +259,7 @@ class HotelWithOwnRoutes(ServerTest):
         self.clock = ShiftedClock(self.pbx, calendar.timegm((2037, 1, 29, 6, 0, 0)))
         self.pbx.start()
         self.rooms = [Room("201"), Room("Suite")]
-        self.months = collections.defaultdict(collections.Counter)
+        self.months = collections.defaultdict(list)
 
     def rows(self, *command):
         return [json.loads(line) for line in self.pbx.ctl("--json", *command).stdout.splitlines()]
@@ -252,25 +269,25 @@ class HotelWithOwnRoutes(ServerTest):
 
     # ---- routes: each counts a call that has just ended ----
 
-    def national(self, room, minutes):
+    def with_rules(self, room, minutes, route):
         rules = {"MONTHLY_MINUTES": "unlimited", "PREPAID": room.name if room.prepaid else "9"}
-        self.assertEqual(dial_itemized(self.pbx, room.name, rules, minutes), "allowed")
+        self.assertEqual(dial_itemized(self.pbx, room.name, rules, minutes, route), "allowed")
         wait_for_terms(self.pbx, room.name, prepaid="yes" if room.prepaid else "no")
 
-    def own_route(self, room, minutes):
+    def own_route(self, room, minutes, route):
         quotas = random.sample([self.MONTH, self.WEEK, self.DAYS], random.randint(1, 3)) + ["prepaid"] * room.prepaid
-        meter(self.pbx, room.name, minutes, *random.sample(quotas, len(quotas)))
+        meter(self.pbx, room.name, minutes, *random.sample(quotas, len(quotas)), route=route)
 
-    def local_channel(self, room, minutes):
+    def local_channel(self, room, minutes, route):
         outer, inner = random.sample([self.MONTH, self.WEEK, self.DAYS], 2)
-        meter(self.pbx, room.name, minutes, inner)
-        meter(self.pbx, room.name, minutes, outer, *["prepaid"] * room.prepaid)
+        meter(self.pbx, room.name, minutes, inner, route=route)
+        meter(self.pbx, room.name, minutes, outer, *["prepaid"] * room.prepaid, route=route)
 
-    def late_leg(self, room, minutes):
+    def late_leg(self, room, minutes, route):
         if room.prepaid:
             meter(self.pbx, room.name, minutes, "prepaid")
             self.wait(random.randint(1, 540))
-        meter(self.pbx, room.name, minutes, random.choice([self.MONTH, self.WEEK]))
+        meter(self.pbx, room.name, minutes, random.choice([self.MONTH, self.WEEK]), route=route)
 
     # ---- events ----
 
@@ -281,13 +298,13 @@ class HotelWithOwnRoutes(ServerTest):
             self.clock.elapse(30)
 
     def call(self, room):
-        minutes = random.randint(1, 4)
+        minutes, route = random.randint(1, 4), random.choice(ROUTES)
         if room.prepaid:
             self.pbx.ctl("add", "prepaid", "-5", "--of", room.name, "--per", "none", "--reason", "paid")
         self.wait(60 * minutes + random.randint(2, 600))
-        random.choice([self.national, self.own_route, self.local_channel, self.late_leg])(room, minutes)
-        room.stays[-1].append((minutes, room.prepaid))
-        self.months[room.name, self.month()].update(minutes=minutes, to_bill=minutes * (not room.prepaid))
+        random.choice([self.with_rules, self.own_route, self.local_channel, self.late_leg])(room, minutes, route)
+        room.stays[-1].append(Call(minutes, room.prepaid, route))
+        self.months[room.name, self.month()].append(room.stays[-1][-1])
 
     def change_rules(self, room):
         room.prepaid = not room.prepaid
@@ -303,9 +320,8 @@ class HotelWithOwnRoutes(ServerTest):
             self.check_stays(room)
 
     def check_stays(self, room):
-        self.assertEqual([(stay["minutes"], stay["to_bill"]) for stay in self.rows("stays", room.name)][::-1],
-                         [(sum(minutes for minutes, _ in calls), sum(minutes for minutes, paid in calls if not paid))
-                          for calls in room.stays])
+        self.assertEqual(list(map(billed_by_route, self.rows("stays", room.name)))[::-1],
+                         list(map(ledger_by_route, room.stays)))
 
     def test_no_bill_falls_as_time_passes_and_the_months_add_up_to_the_stays(self):
         counts = {self.call: 100, self.change_rules: 14, self.check_out: 10, self.pass_days: 14}
@@ -314,7 +330,7 @@ class HotelWithOwnRoutes(ServerTest):
             room = random.choice(self.rooms)
             print(event.__name__, room)
             event(room)
-        billed = {(row["of"], month): collections.Counter(minutes=row["minutes"], to_bill=row["to_bill"])
+        billed = {(row["of"], month): billed_by_route(row)
                   for month in {month for _, month in self.months}
                   for row in self.rows("bill", "--month", month, "--utc") if row["type"] == "phone"}
-        self.assertEqual(billed, self.months)
+        self.assertEqual(billed, {key: ledger_by_route(calls) for key, calls in self.months.items()})

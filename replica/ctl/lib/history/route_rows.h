@@ -1,0 +1,13 @@
+/* replica/ctl/lib/history/route_rows.h: The option --by route of tallyctl bill and tallyctl stays. */
+#ifndef REPLICA_CTL_LIB_HISTORY_ROUTE_ROWS_H
+#define REPLICA_CTL_LIB_HISTORY_ROUTE_ROWS_H
+#include "replica/ctl/lib/ctl.h"
+#include "replica/output/table.h"
+
+/* Reports a usage error if --by has any other value. */
+enum ctl_exit route_rows_check_option(const struct ctl *ctl);
+/* Adds a copy of the row for each of its "routes", with that route's minutes, prepaid and to_bill. A row
+ * without that member is all rest. Takes over the row, which may be NULL, as table_add_new() does. */
+void route_rows_add(struct table *table, json_t *row);
+
+#endif
