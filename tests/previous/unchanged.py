@@ -140,6 +140,10 @@ def changed_data(released: Path, today: Path) -> set[str]:
                 continue
             if path.suffix == ".md" and keeps_examples(path, current):
                 continue
+            # A corpus and its files are named with common words. A test that reads one also names tests/fuzz.
+            if path.is_relative_to(released / "tests" / "fuzz"):
+                names.add("fuzz")
+                continue
             names.add(path.name)
             # Tests name each module, page or picture that they use, but may read other files by their directory.
             if path.suffix not in (".py", ".md", ".png", ".svg"):

@@ -226,6 +226,12 @@ class UnchangedTests(ServerTest):
             self.assertEqual(self.changed_by("lists/second.conf", "", "[new]"), {"data"})
             self.assertEqual(self.changed_by("other/second.conf", "", "[new]"), set())
 
+    def test_a_corpus_runs_only_the_tests_that_read_it(self):
+        files = {TESTS: SUITE[TESTS].replace("Node().start()", "Node().start('fuzz/corpus')"),
+                 "fuzz/corpus/lists/seed": "old"}
+        with mock.patch.dict(SUITE, files):
+            self.assertEqual(self.changed_by("fuzz/corpus/lists/seed", "old", "new"), {"node"})
+
     def test_a_page_runs_only_its_own_tests_and_only_if_an_example_has_changed(self):
         page = "Prose\n```\nfenced\n```\n    indented\nRun `tallyctl inline`.\n"
         files = {TESTS: SUITE[TESTS].replace("Node().start()", "Node().start('docs/used.md')"),
