@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/tcp_listener.h"
+#include "replica/ctl/cmd/doctor/bill_routes.h"
 #include "replica/ctl/cmd/doctor/bypasses.h"
 #include "replica/ctl/cmd/doctor/emergency.h"
 #include "replica/ctl/cmd/doctor/freepbx.h"
@@ -106,6 +107,7 @@ static void check_routes(const char *text, bool is_freepbx, unsigned country)
     bypasses_check_fraud_cap(&d, &table, "barred");
     bypasses_check_trunks(&d, &table, text);
     emergency_check_route_order(&d, &table);
+    bill_routes_check(&d, &table, true);
     assert(!d.ill);
     free(table.patterns);
     json_decref(d.lines);
