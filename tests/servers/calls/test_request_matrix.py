@@ -303,8 +303,8 @@ OTHER_COMMAND_OPTIONS = {
     "import": "key-column value-column sheet yes",
     "log": "node tag since until month limit follow from format all kind name", "limits": "format",
     "quotas": "format", "phone": "minutes calls force", "locks": "format run", "unlock": "",
-    "phones": "locked format", "lock": "force", "check-out": "undo force id", "stays": "format",
-    "statement": "of per for since until month stay format", "bill": "of since until month format",
+    "phones": "locked format", "lock": "force", "check-out": "undo force id", "stays": "by format",
+    "statement": "of per for since until month stay format", "bill": "of by since until month format",
     "report": "by of per for kind since until month sum format",
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
              "extra-keys date-order prepend keys max-delete sheet encoding",
