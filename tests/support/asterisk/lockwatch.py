@@ -1,0 +1,54 @@
+"""Runs an office's Asterisk under tests/faults/lockwatch.c, and reads its reports."""
+
+import contextlib
+import ctypes
+import os
+import re
+import signal
+import time
+from unittest import mock
+
+from support.asterisk.pbx import read
+from support.harness import ROOT, eventually, run
+
+READY = "lockwatch is ready"
+# Without libc at link time, no symbol gets a version that the glibc of an older chroot lacks.
+COMPILE = ("cc", "-O2", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Wconversion", "-Wshadow", "-Werror", "-shared", "-fPIC",
+           "-nodefaultlibs", os.path.join(ROOT, "tests", "faults", "lockwatch.c"), "-lgcc")
+
+
+class Lockwatch:
+    def __init__(self, office):
+        self.office, self.pbx = office, office.pbx
+
+    def start_asterisk(self):
+        library = f"/srv/lockwatch-{self.pbx.ami_port}.so"
+        run(*COMPILE, "-o", self.pbx.chroot + library)
+        try:
+            # The path exists only in the chroot, so the programs that enter it print a warning and run without it.
+            with mock.patch.dict(os.environ, RIG_ENTER=f"env LD_PRELOAD={library}"):
+                self.office.start()
+        finally:
+            os.remove(self.pbx.chroot + library)
+        ami = self.pbx.ami
+        ami.action("Originate", Channel="MulticastRTP/basic/127.0.0.1:9//c(ulaw)", ChannelId="sample",
+                   Application="WaitDigit", Data=600)
+        eventually(lambda: ami.get("LOCKWATCH", "UNIQUEID") or READY in self.output(), 30, READY)
+        ami.action("Hangup", Channel="sample")
+
+    def output(self):
+        return read(self.pbx.root, "log", "stdout")
+
+    def reports(self):
+        """Returns a line for each report, such as "READ PJSIP/101-00000001 between steps"."""
+        return re.findall(r"lockwatch: (.*)", self.output())
+
+    def evidence(self):
+        """Returns the first reports with their backtraces, or else each distinct backtrace of Asterisk's threads."""
+        if self.reports():
+            return self.output().partition(READY)[2][:6000]
+        with contextlib.suppress(FileNotFoundError):
+            for thread in os.listdir(f"/proc/{self.pbx.pid}/task"):
+                ctypes.CDLL(None).tgkill(self.pbx.pid, int(thread), signal.SIGRTMIN)
+                time.sleep(0.05)  # This keeps the backtraces apart.
+        return "\n\n".join(dict.fromkeys(self.output().partition(READY)[2].split("\n\n")))
