@@ -35,6 +35,8 @@ class Usage(ServerTest):
         for words, short, option in (("notes a --import f {} 2", "--ex", "--expiry-column"),
                                      ("notes a --import f {}", "--pr", "--prefixes"),
                                      ("notes a --import f {}", "--pre", "--prefixes"),
+                                     ("notes bill --import f {}", "--prefix", "--prefixes"),
+                                     ("{} notes bill --import f", "--prefix", "--prefixes"),
                                      ("remember a=b {} fail", "--la", "--late")):
             results = [run(TALLYCTL, "-d", self.folder, *words.format(word).split(), check=False)
                        for word in (short, option)]
