@@ -302,9 +302,10 @@ OTHER_COMMAND_OPTIONS = {
     "export": "format by node tag since until month all kind name of", "fsck": "", "help": "", "key": "fingerprint",
     "import": "key-column value-column sheet yes",
     "log": "node tag since until month limit follow from format all kind name", "limits": "format",
-    "quotas": "format", "phone": "minutes calls force", "locks": "format run", "unlock": "",
-    "phones": "locked format", "lock": "force", "check-out": "undo force id", "stays": "by format",
-    "statement": "of per for since until month stay format", "bill": "of by since until month format",
+    "quotas": "format", "phone": "label minutes calls force", "locks": "format run", "unlock": "",
+    "phones": "locked labels format", "lock": "force", "check-out": "undo force id", "stays": "by format",
+    "statement": "of per for since until month stay labels format",
+    "bill": "of by since until month labels format",
     "report": "by of per for kind since until month sum format",
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
              "extra-keys date-order prepend keys max-delete sheet encoding",

@@ -340,8 +340,10 @@ class Json(Cluster):
         dial_out(node, "301", {"MONTHLY_MINUTES": "9", "MONTHLY_CALLS": "9"})
         wait_for_terms(node, "301")
         self.ask("lock", node, "phone", "301", "--minutes", "20")
+        for phone in "301", "399":
+            self.ask("lock", node, "phone", phone, "--label", "Room")
         for command in ("lock 301", "phone 301", "phones", "check-out 301", "stays 301",
-                        "statement --of 301 --stay last"):
+                        "statement --of 301 --stay last --labels"):
             self.ask(command.split()[0], node, *command.split())
         dial_out(node, "302", {"MONTHLY_MINUTES": "9"})
         for command in "check-out 302", "check-out 302 --undo", "forget minutes --of 302":
@@ -352,6 +354,7 @@ class Json(Cluster):
         for options in (), ("--by", "route"):
             self.ask("bill", node, "bill", *options)
             self.ask("stays", node, "stays", "303", *options)
+        self.ask("bill", node, "bill", "--labels")
         self.ask("count", node, "count", "entry-1", "--once", "4930123456", "--vote", "entries")
         self.ask("votes", node, "votes")
         self.ask("votes", node, "votes", "entries")

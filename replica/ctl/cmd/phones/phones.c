@@ -2,6 +2,7 @@
  * outbound rules. */
 #include <stdio.h>
 
+#include "replica/ctl/lib/client/label_column.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 
 enum { PAGE_PHONES = 100 };
@@ -22,16 +23,21 @@ static enum ctl_exit phones_run(struct ctl *ctl)
 {
     const bool only_locked = ctl->cmdline->option[CTL_OPT_LOCKED] != NULL,
                is_text = table_is_text(ctl->format);
+    struct label_column labels;
     struct table table;
-    enum ctl_exit code;
+    enum ctl_exit code = label_column_load(ctl, &labels);
 
-    table_begin(&table, &layout, is_text ? TABLE_ALIGNED : ctl->format);
+    if (code != CTL_OK)
+        return code;
+    table_begin(&table, label_column_layout(&labels, &layout),
+                is_text ? TABLE_ALIGNED : ctl->format);
     code =
         listing_each_of(ctl,
                         json_pack("{s:s, s:s, s:i}", "do", "phones", "only",
                                   only_locked ? "locked" : "rules", "limit", PAGE_PHONES),
                         add_row, &table);
     table_end(&table);
+    label_column_clear(&labels);
     if (code == CTL_OK && table.rows == 0 && is_text)
         puts(only_locked ? "no phone is locked"
                          : "no phone has called under the outbound rules yet");
@@ -43,10 +49,11 @@ const struct ctl_command ctl_phones_command = {
     .summary = "list all phones, and what each has left",
     .description =
         "A phone is listed once it has called under the outbound rules, or has credit, a\n"
-        "lock or an allowance.\n\n"
+        "lock, an allowance or a label.\n\n"
         "Example:\n"
         "  tallyctl phones --locked\n",
     .option = {{CTL_OPT_LOCKED, "only phones with a manual or toll fraud lock"},
+               {CTL_OPT_LABELS, LABEL_COLUMN_HELP},
                {CTL_OPT_FORMAT, CTL_FORMAT_HELP}},
     .run = phones_run,
 };

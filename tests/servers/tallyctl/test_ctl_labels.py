@@ -1,0 +1,128 @@
+"""Labels in tallyctl's phone, phones, bill and statement, and the bill of one site."""
+
+import csv
+import io
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from support.front_desk import FrontDesk
+from support.harness import TALLYCTL, ServerTest, call
+from support.terminal import run_on_terminal
+
+TABLES = "phones", "bill", "bill --by route", "statement minutes", "statement --of 201 --stay this"
+
+
+def parse_csv(text, dialect="excel"):
+    return list(csv.reader(io.StringIO(text, newline=""), dialect))
+
+
+def excel(node, command):
+    done = subprocess.run([TALLYCTL, "-d", node.state, *command.split(), "--format", "excel"], capture_output=True,
+                          check=True, timeout=60)
+    rows = parse_csv(done.stdout.decode("utf-16"), "excel-tab")
+    return [row[:len(rows[0])] for row in rows]  # A tab follows the last cell too.
+
+
+@pytest.mark.sanitized
+class Labels(FrontDesk):
+    def label(self, phone, text, *options):
+        return self.server.ctl("phone", phone, "--label", text, *options).stdout
+
+    def output(self, command):
+        return self.server.ctl(*command.split()).stdout
+
+    def terminal(self, command):
+        code, lines = run_on_terminal(TALLYCTL, "-d", self.server.state, *command.split())
+        self.assertEqual(code, 0, lines)
+        return "\n".join(lines)
+
+    def stored(self):
+        return {note["of"]: note["value"] for note in self.http("GET", "notes?name=phone-labels")["notes"]}
+
+    def test_a_label_is_an_entry_of_the_list_and_an_empty_one_deletes_it(self):
+        self.assertEqual(self.label("201", " Zoë = Sales "), "201 is labelled (FINAL)\n")
+        self.assertEqual(self.stored(), {"201": "Zoë = Sales"})
+        self.assertRegex(self.terminal("phone 201"), "201: No calls recorded\nlabel +Zoë = Sales\n")
+        self.assertRegex(self.output("phones"), "201 +ok +No calls recorded")
+        self.output("lock 201")
+        self.label("202", "-1", "--minutes", "5")
+        self.assertEqual(self.phone("202")["allowances"][0]["max"], 5)
+        self.assertEqual([self.label(phone, text) for phone, text in (("201", ""), ("201", ""), ("202", " "))],
+                         ["201 has no label (FINAL)\n", "201 has no label (FINAL)\n", "202 has no label (FINAL)\n"])
+        self.assertEqual(self.stored(), {})
+        self.assert_described()
+
+    def test_a_file_of_extensions_and_names_is_imported_as_the_manual_says(self):
+        rooms = {"201": "Room 201", "202": "Room 202", "0203": "Suite", "b-201": "Branch", "Lobby": "Front desk"}
+        path = Path(self.folder, "rooms.csv")
+        path.write_text("Phone,Label\n" + "".join(f"{phone},{text}\n" for phone, text in rooms.items()), "ascii")
+        done = self.server.ctl(*f"notes phone-labels --import {path} --key-column 1 --keys as-is --yes".split())
+        listed = parse_csv(self.output("phones --labels --format csv"))[1:]
+        self.assertEqual(({row[0]: row[-1] for row in listed}, done.stderr), (rooms, ""))
+
+    def test_invalid_arguments_change_nothing(self):
+        for words, cause in ((("201", "--label", "x" * 256), "--label: expected text of at most 255 bytes"),
+                             (("201", "--label", b"M\xfcller"), "--label: expected text in UTF-8"),
+                             (("201", "--label", "Room\n1"), "without control characters"),
+                             ((" ", "--label", "Room"), "invalid phone"),
+                             (("201", "--label", "Room", "--minutes", "many"), "--minutes many")):
+            done = self.server.ctl("phone", *words, check=False)
+            self.assertEqual(done.returncode, 2, words)
+            self.assertIn(cause, done.stderr)
+        self.assertEqual(self.stored(), {})
+        self.label("201", "x" * 255)
+
+    def test_labels_are_the_last_column_for_people_and_reach_scripts_on_request(self):
+        def for_scripts():
+            return [self.output(f"{command} {option}") for command in TABLES for option in ("", "--format csv")]
+        for phone in "201", "202":
+            self.dial(phone)
+        piped, sheets = for_scripts(), [excel(self.server, command) for command in TABLES]
+        self.assertNotIn("label", str(sheets) + self.terminal("bill"))
+        self.assertEqual(parse_csv(self.output("bill --labels --format csv"))[0][-1], "label")
+        self.label("201", "Room 1")
+        self.assertEqual(for_scripts(), piped)
+
+        for command, before in zip(TABLES, sheets):
+            for rows in excel(self.server, command), parse_csv(self.output(f"{command} --labels --format csv")):
+                key = rows[0].index("phone" if command == "phones" else "of")
+                self.assertEqual(rows[0], [*before[0], "label"])
+                self.assertEqual([row[len(before[0]):] == ["Room 1"] for row in rows],
+                                 [row[key] == "201" for row in before], command)
+            for old, new in zip(before, excel(self.server, command)):
+                self.assertEqual(new[:len(old)], old)
+            for text in self.terminal(command), self.output(f"{command} --labels"):
+                self.assertRegex(text, r"(?s) label\n.*201 [^\n]* Room 1(\n|$)")
+            self.assertEqual(json.loads(self.output(f"--json {command} --labels").splitlines()[0])["label"], "Room 1")
+
+        self.label("203", "Vacant")
+        self.http("GET", "phones")
+        self.assert_described()
+        self.server.stop()
+        self.assertEqual([(row[1], row[5]) for row in excel(self.server, "bill")[1:]],
+                         [("201", "Room 1"), ("202", ""), ("", "")])
+
+    def test_labels_stay_text(self):
+        self.dial("201")
+        for label, cell in ("=1+1", "'=1+1"), ("@SUM(A1)", "'@SUM(A1)"), ("007", "'007"), ('A, "B"', 'A, "B"'):
+            self.label("201", label)
+            self.assertEqual({excel(self.server, command)[1][-1] for command in TABLES}, {cell})
+        self.label("201", "=1+1")
+        self.assertEqual(parse_csv(self.output("bill --labels --format csv"))[1][-1], "'=1+1")
+        self.label("201", "a\u009b2J\u202eb")
+        for command in *TABLES, "phone 201":
+            self.assertIn(r"a\xc2\x9b2J\xe2\x80\xaeb", self.terminal(command))
+
+
+class Spellings(ServerTest):
+    def test_a_number_that_was_counted_before_the_country_was_set_has_its_label(self):
+        node = self.node().start()
+        call(node, "count", ("minutes", "of=0305550123", "per=month"))
+        node.stop()
+        conf = Path(node.conf)
+        conf.write_text(conf.read_text("utf-8").replace("[node]\n", "[node]\ncountry = 49\n"), "utf-8")
+        node.start().ctl("phone", "+49 30 5550123", "--label", "Reception")
+        self.assertEqual(excel(node, "bill")[1][-1], "Reception")
