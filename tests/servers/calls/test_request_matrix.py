@@ -305,7 +305,7 @@ OTHER_COMMAND_OPTIONS = {
     "quotas": "format", "phone": "label minutes calls force", "locks": "format run", "unlock": "",
     "phones": "locked labels format", "lock": "force", "check-out": "undo force id", "stays": "by format",
     "statement": "of per for since until month stay labels format",
-    "bill": "of by since until month labels format",
+    "bill": "of prefix by since until month labels format",
     "report": "by of per for kind since until month sum format",
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
              "extra-keys date-order prepend keys max-delete sheet encoding",

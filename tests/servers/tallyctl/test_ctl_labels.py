@@ -126,3 +126,20 @@ class Spellings(ServerTest):
         conf.write_text(conf.read_text("utf-8").replace("[node]\n", "[node]\ncountry = 49\n"), "utf-8")
         node.start().ctl("phone", "+49 30 5550123", "--label", "Reception")
         self.assertEqual(excel(node, "bill")[1][-1], "Reception")
+
+
+class SiteBill(FrontDesk):
+    def bill(self, *options):
+        rows = map(json.loads, self.server.ctl("--json", *options).stdout.splitlines())
+        return [(row.get("of"), row["minutes"], row["to_bill"]) for row in rows]
+
+    def test_a_prefix_selects_the_rows_and_their_total(self):
+        for phone, minutes in ("201", 1), ("b-201", 2), ("B-Desk", 4), ("ab-1", 8), ("b2", 16):
+            self.dial(phone, minutes)
+        self.correct("b-202", "prepaid", -50, "paid")
+        self.dial("b-202", 32, MONTHLY_MINUTES="500", PREPAID="b-202")
+        site = [("B-Desk", 4, 4), ("b-201", 2, 2), ("b-202", 32, 0), (None, 38, 6)]
+        self.assertEqual((self.bill("bill", "--prefix", "b-"), self.bill("--prefix", "b-", "bill")), (site, site))
+        self.assertEqual(self.bill("bill", "--prefix", "b-", "--by", "route"), site)
+        self.assertEqual(self.bill("bill", "--prefix", "b-*"), [(None, 0, 0)])
+        self.assertIn("--prefix takes the start of phones' names", self.server.ctl("bill", "--prefix", "b-*").stderr)
