@@ -4,7 +4,7 @@ Both dialplans have these numbers, where EEE is an extension:
 
     3EEE, 5EEE  calls the extension; picks up its call    680, 681  speed dials, with and without /n
     600, 601    ring groups with an outside member        690, 692  a queue; 692 runs further steps after it
-    610         a page                                    699, 701  parks a call; retrieves it
+    610, 611    a page; 611 dials a Local channel         699, 701  parks a call; retrieves it
     0..., 00... national calls; calls abroad              8...      a trunk limit, with failover
     49...       a call that is cut off after 2 s          112, 119  emergency; 119 dials a Local channel"""
 
@@ -31,7 +31,9 @@ STEPS = ' same => n,Set(SEEN=${CALLERID(all)})\n same => n,GotoIf($["${EXTEN}" =
 SHARED_DIALPLAN = f"""
 [from-internal-custom]
 exten => 610,1,Set(TIMEOUT(absolute)=10)
- same => n,Page(Local/126@members&Local/127@members&PJSIP/128,qd,3)
+ same => n,Page(Local/126@members&Local/127@members&PJSIP/610@128,qd,3)
+ same => n,Hangup()
+exten => 611,1,Dial(Local/610@from-internal/n)
  same => n,Hangup()
 exten => 680,1,Dial(Local/0305550180@from-internal/n)
  same => n,Hangup()
@@ -119,7 +121,8 @@ def configure(folder):
           logger="[general]\ndateformat = %T.%3q\n[logfiles]\nfull => notice,warning,error,verbose(0)\n",
           manager=read(CONFIGS, "conf", "manager.conf").replace("[rig]", "disabledevents = Newexten,VarSet\n[rig]"),
           modules=read(folder, "modules.conf") + "".join(f"load = {name}.so\n" for name in MODULES),
-          res_parking="[default]\nparkpos => 701-704\ncontext => parkedcalls\nparkingtime => 3\n",
+          # With more than two parties, the lot would be a conference; see PAGE in storm_phones.py.
+          res_parking="[default]\nparkpos => 701-702\ncontext => parkedcalls\nparkingtime => 3\n",
           # On a busy machine, PJSIP would otherwise ignore new calls.
           pjsip=read(folder, "pjsip.conf") + "[global]\ntype = global\ntaskprocessor_overload_trigger = none\n")
 

@@ -14,12 +14,13 @@ CARRIERS = ("trunk1", "trunk2")
 # No phone starts a call while this many dialogs exist, so a slow machine gets fewer calls per second.
 MAX_DIALOGS = 40
 # The weight of each number. EEE stands for a random extension.
-NUMBERS = {"3EEE": 10, "600": 2, "601": 1, "610": 1, "680": 1, "681": 1, "690": 1, "692": 2, "701": 2,
+NUMBERS = {"3EEE": 10, "600": 2, "601": 1, "611": 1, "680": 1, "681": 1, "690": 1, "692": 2, "701": 2,
            "0305550100": 3, "00442079460": 1, "09005550100": 1, "80305550100": 2, "49305550100": 1, "112": 0.5,
            "119": 0.5}
-# Asterisk deadlocks by itself if an attended transfer reaches a channel that a pickup or another such transfer is
-# masquerading. So only a new call is a pickup, and attended transfers are this many seconds apart.
-FIRST_NUMBERS, TRANSFER_INTERVAL = NUMBERS | {"5EEE": 2}, 0.5
+# Asterisk can deadlock by itself if a party of a conference makes an attended transfer during any masquerade. So only a
+# new call dials the page directly, and no party whose dialog has that number consults.
+PAGE = "610"
+FIRST_NUMBERS = NUMBERS | {PAGE: 1, "5EEE": 2}
 PHONE_RESPONSES = {OK: 6, REDIRECT: 2, BUSY: 1, RINGING: 1}
 CARRIER_RESPONSES = {OK: 12, REDIRECT: 1, BUSY: 1, UNAVAILABLE: 1, RINGING: 1}
 # No phone transfers by feature code: Asterisk's bridge_basic.c can deadlock or crash if a party hangs up meanwhile.
@@ -36,7 +37,6 @@ class StormPhones:
         self.phones, self.random, self.done = phones, random, Counter()
         self._parties = [phones[name] for name in PHONES + CARRIERS]
         self._timers, self._dialogs, self._dispatched = sched.scheduler(), [], []
-        self._last_transfer = 0
         for party in self._parties:
             party.respond = lambda number: OK if number == DISPATCHER else RINGING
         self._later(0, self._start_call)
@@ -139,17 +139,19 @@ class StormPhones:
         self._refer(dialog, "transfers to parking", "699")
 
     def _consult(self, dialog):
-        self._later(1.5, self._complete_transfer, dialog, self._call(dialog.party, self._number()))
+        if dialog.number == PAGE:
+            self._wait(dialog)
+        else:
+            self._later(1.5, self._complete_transfer, dialog, self._call(dialog.party, self._number()))
 
     def _complete_transfer(self, first, second):
         """The second call may still be ringing."""
         if first.ended or second.ended:
             self._wait(first)
-        elif "tag=" not in second.remote or time.monotonic() < self._last_transfer + TRANSFER_INTERVAL:
+        elif "tag=" not in second.remote:
             self._timers.enter(0.1, 0, self._complete_transfer, (first, second))
             return
         else:
-            self._last_transfer = time.monotonic()
             to_tag = second.remote.partition("tag=")[2]
             self._refer(first, "attended transfers", second.number,
                         f"?Replaces={second.id}%3Bto-tag%3D{to_tag}%3Bfrom-tag%3Dcaller")
