@@ -85,6 +85,7 @@ void refused_call_observe(const struct msg_request *request,
                                  .phone = request->of,
                                  .country = request->country,
                                  .name = {request->name, request->name_len},
+                                 .after_read = request->verb == VERB_GET,
                                  .max = request->max > 0 ? request->max : 0,
                                  .per = request->per,
                                  .for_ms = request->for_ms};

@@ -27,8 +27,8 @@ struct recent_refusal {
     char entry[REFUSAL_NUMBER_SIZE], number[REFUSAL_NUMBER_SIZE];
 };
 
-/* Maps the table and makes it the handler of refused calls. The master calls this before
- * it forks. Without it, the functions below find nothing.
+/* Maps the table and the counts of refusal_counts.h, and makes them the handler of refused calls.
+ * The master calls this before it forks. Without it, the functions below find nothing.
  * Errors: ERR_MEMORY */
 enum err refusal_table_map(void);
 
