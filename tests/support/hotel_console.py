@@ -1,5 +1,6 @@
 """A base class for browser tests of a hotel's phones."""
 
+import csv
 import re
 import textwrap
 
@@ -42,6 +43,18 @@ class HotelConsoleTest(SupervisorTest):
 
     def pay(self, minutes, reason="paid"):
         self.server.ctl("add", "prepaid", str(-minutes), "--of", "302", "--per", "none", "--reason", reason)
+
+    def count_call(self, minutes, route="", phone="302", quotas=("minutes",)):
+        """Lets a call of these minutes pass, and counts it as the include file does."""
+        self.clock.set(self.clock.now() + 60 * minutes)
+        details = f"{60 * minutes}/03055501{minutes:02}/{route and f'[{route}]'}{int(self.clock.now())}.1"
+        for quota in quotas:
+            self.dial(quota, f"of={phone}", f"by={minutes}", f"call-details={details}",
+                      *["per=month"] * (quota == "minutes"))
+
+    def download_rows(self, selector):
+        """Returns the cells of a spreadsheet's file, by row."""
+        return list(csv.reader(self.download(selector).decode("utf-16").splitlines(), delimiter="\t"))
 
     def totals(self):
         return {each["name"]: each["amount"] for each in describe(self.server, "302")["balances"] if each["amount"]}

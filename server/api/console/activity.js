@@ -2,7 +2,7 @@
 import {FRAUD_LOCK_TEXT, fraudLockRow, phoneChangeRow, phoneChangeText} from "./activity_phones.js";
 import {eventRow} from "./activity_rows.js";
 import {ApiError, HISTORY_TIMEOUT_MS, may, request} from "./api.js";
-import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
+import {downloadForSpreadsheet, spreadsheetCell, spreadsheetTimes} from "./csv.js";
 import {$, element, focusRow, formatTime, notify, onClick, plural, refresh, setText} from "./dom.js";
 import {gapTexts, warningsOf} from "./history_series.js";
 import {confirmDeleteAdded, confirmRestoreAll} from "./restore.js";
@@ -150,13 +150,13 @@ onClick(more, async () => {
         focusRow(section, shown.events.length);
 });
 onClick($("#activity-download"), async () => {
-    const {query, events: rows} = shown, events = [];
+    const {query, events: rows} = shown, events = [], timeCell = spreadsheetTimes();
 
     for (const row of rows)
         for await (const event of row.run ? changesOfRun(query, row.run) : [row])
             events.push(event);
     const lines = events.map(event => [
-        new Date(event.time_ms).toISOString(),
+        timeCell(event.time_ms),
         ...[event.node, event.kind, event.op, event.name, event.of, event.period]
             .map(text => spreadsheetCell(text || "")),
         event.amount || "",

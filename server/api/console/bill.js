@@ -6,6 +6,7 @@ import {showReport} from "./bill_report.js";
 import {clearTable} from "./bill_table.js";
 import {isMonth, monthBefore, monthOptions} from "./billing.js";
 import {$, refresh, setOptions, setText, urlOptions, viewUrl} from "./dom.js";
+import {readLabels} from "./labels.js";
 import {MINUTES_QUOTA} from "./quota_totals.js";
 
 const section = $("#bill-view"), form = $("form", section), periodField = $("#bill-period");
@@ -50,8 +51,10 @@ async function loadReport(name, month, signal) {
         return;
     if (!/^[\w.-]{1,64}$/.test(name) || !mayHistory(name))
         throw new Error(`Your token may not see the history of ${name}.`);
+    const labels = await readLabels(signal);
+
     showReport(await readLog(`reports/${name}`, {kind: "quota", by: "month", month, check_outs: true}, signal),
-               name, month, urlOptions().period || "");
+               name, month, urlOptions().period || "", labels);
 }
 
 /** @param {string} name "" if the URL names no quota. @param {string} month @param {AbortSignal} signal */
@@ -66,7 +69,7 @@ async function loadChoice(name, month, signal) {
 
     $("#bill-kinds").hidden = !usesMinutes && !(mayBill && name === MINUTES_QUOTA);
     if (bill && usesMinutes)
-        return showMinutesToBill(bill, month);
+        return showMinutesToBill(bill, month, await readLabels(signal));
     await loadReport(name || (names.length === 1 ? names[0] : ""), month, signal);
 }
 

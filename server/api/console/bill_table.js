@@ -1,28 +1,38 @@
-// The table of the Bill page: a row for each phone or caller, their total, and what the log lacks.
+// The table of the Bill page: a row for each phone or caller that matches the filter, their total, and what the log
+// lacks.
 import {gapsText, monthText} from "./billing.js";
+import {downloadForSpreadsheet, fileNamePart, spreadsheetCell} from "./csv.js";
 import {$, element, setText} from "./dom.js";
-import {comparePhones} from "./phone_search.js";
+import {SortOrder, byText, isSitePrefix, phoneMatcher} from "./phone_filter.js";
 
 /**
  * @typedef {Omit<import("./history_series.js").Report, "rows"> & {incomplete: boolean}} Range
  * @typedef {Record<string, any>} Row
- * @typedef {{member: string, title: string, isSigned?: boolean}} Column
+ * @typedef {import("./phone_filter.js").Column & {isSigned?: boolean, group?: string}} Column
+ *     Columns with a `group` come last, under that common title.
+ * @typedef {[title: string, valueOf: (row: Row) => string | number | null]} Field A column of the download.
  * @typedef {object} Table
  * @property {string} subject
  * @property {string} keyTitle The title of the first column.
  * @property {(row: Row) => Node | string} keyOf
- * @property {Column[]} columns
+ * @property {Column[]} columns The numbers.
  * @property {Row[]} rows
+ * @property {Map<string, string>} labels
+ * @property {(rows: Row[]) => string} noticeOf Returns the warnings about the rows that match.
  * @property {string} note Explains the columns, or that there are no rows.
- * @property {() => void} download
+ * @property {string} fileName
+ * @property {Field[]} fields
  */
 
-const ROWS_SHOWN = 1000; // The download has them all.
+const FIRST_ROWS = 100, MORE_ROWS = 500; // Laying out the rows takes most of the time of a sort.
+const LABEL_COLUMN = {member: "label", title: "Label", compare: byText("label")};
+const PLAIN = new Intl.NumberFormat(), SIGNED = new Intl.NumberFormat([], {signDisplay: "exceptZero"});
 
-const section = $("#bill-view");
-
-/** Orders rows like the list of phones. @template {{of?: string}} T @param {T[]} rows */
-export const sortByPhone = rows => [...rows].sort((a, b) => comparePhones(a.of || "", b.of || ""));
+const section = $("#bill-view"), filter = $("#bill-filter"), moreButton = $(".more", section);
+const order = new SortOrder(() => showFirst(FIRST_ROWS));
+/** @type {Table & {range: Range, month: string, hasLabels: boolean} | null} */
+let table = null;
+let wanted = FIRST_ROWS;
 
 /** Says why the numbers are not the month's final ones, or returns "". @param {Range} range */
 export function remarkOn(range) {
@@ -33,35 +43,99 @@ export function remarkOn(range) {
 
 /** @param {string} text Takes the table's place. */
 export function clearTable(text) {
-    $("#bill").hidden = $("#bill-download").disabled = true;
+    table = null;
+    $("#bill").hidden = $("#bill-download").disabled = moreButton.hidden = true;
     for (const selector of ["#bill-gaps", "#bill-notice"])
         setText($(selector), "");
     setText($(".summary", section), text);
 }
 
-/** @param {Node | string} key @param {Column[]} columns @param {(member: string) => number} valueOf */
-const tableRow = (key, columns, valueOf) => element(
-    "tr", {}, element("th", {scope: "row"}, key),
-    ...columns.map(({member, isSigned}) => element("td", {className: member}, valueOf(member)
-        .toLocaleString([], {signDisplay: isSigned ? "exceptZero" : "auto"}))));
+/** @param {Column[]} columns */
+function titleRows(columns) {
+    const grouped = columns.filter(column => column.group);
+    const titles = element("tr", {}, ...columns.map(column => {
+        const cell = element("th", {scope: "col", className: column.member}, order.button(column, columns));
 
-/** @param {Range} range @param {string} month @param {Table} table */
-export function showTable(range, month, {subject, keyTitle, keyOf, columns, rows, note, download}) {
-    const remark = remarkOn(range);
+        cell.setAttribute("aria-sort", order.directionOf(column, columns) || "none");
+        return cell;
+    }));
 
-    setText($("#bill-gaps"), gapsText(range, "bill"));
-    setText($("#bill h3"), `${subject}, ${monthText(month)}${remark && ` (${remark})`}`);
-    $("thead tr", section).replaceChildren(
-        ...[keyTitle, ...columns.map(column => column.title)].map(title => element("th", {scope: "col"}, title)));
-    $("tbody", section).replaceChildren(...rows.slice(0, ROWS_SHOWN)
-        .map(row => tableRow(element("bdi", {}, keyOf(row)), columns, member => row[member])));
-    $("tfoot", section).replaceChildren(
-        tableRow("Total", columns, member => rows.reduce((total, row) => total + row[member], 0)));
-    $("#bill").hidden = $("#bill-download").disabled = rows.length === 0;
-    $("#bill-download").onclick = download;
-    setText($(".summary", section), [
-        note,
-        rows.length > ROWS_SHOWN && `The first ${ROWS_SHOWN.toLocaleString()} of ${rows.length.toLocaleString()} ` +
-            "rows are shown. The total and the download include them all.",
-        `Months are in ${range.time_zone}.`].filter(Boolean).join(" "));
+    return grouped.length === 0 ? [titles] : [element(
+        "tr", {className: "groups"}, element("td", {colSpan: columns.length - grouped.length}),
+        element("th", {scope: "colgroup", colSpan: grouped.length}, grouped[0].group)), titles];
 }
+
+/** @param {Node | string} key @param {string} label @param {(member: string) => number} valueOf */
+const tableRow = (key, label, valueOf) => element(
+    "tr", {}, element("th", {scope: "row"}, key),
+    table.hasLabels ? element("td", {className: "label"}, element("bdi", {}, label)) : "",
+    ...table.columns.map(({member, isSigned}) =>
+        element("td", {className: member}, (isSigned ? SIGNED : PLAIN).format(valueOf(member)))));
+
+/** The file has no row for the total, which a spreadsheet would add in. @param {Row[]} rows @param {string} text */
+function download(rows, text) {
+    /** @type {Field[]} */
+    const fields = [...table.fields, ...table.hasLabels ? [["label", row => row.label || ""]] : []];
+    /** @param {string | number | null} value */
+    const cell = value => typeof value === "string" ? spreadsheetCell(value) : value;
+
+    downloadForSpreadsheet(
+        [table.fileName, table.month, fileNamePart(text.replace(/-$/, ""))].filter(Boolean).join("-"),
+        [fields.map(([title]) => title), ...rows.map(row => fields.map(([, valueOf]) => cell(valueOf(row))))]
+            .map(cells => cells.join("\t")));
+}
+
+/** @param {number} count The rows that match. @param {string} text The filter. */
+const summaryOf = (count, text) => [
+    text && table.rows.length > 0 && `${PLAIN.format(count)} of ${PLAIN.format(table.rows.length)} rows match. ` +
+        "The total and the download include only those.",
+    count > wanted && `The first ${PLAIN.format(wanted)} of ${PLAIN.format(count)} rows are shown. ` +
+        "The total and the download include them all.",
+    table.note, `Months are in ${table.range.time_zone}.`].filter(Boolean).join(" ");
+
+function render() {
+    const {range, month, subject, keyTitle, keyOf} = table, remark = remarkOn(range);
+    const text = filter.value.trim(), isMatch = phoneMatcher(text);
+    const columns = [{member: "of", title: keyTitle, compare: byText("of")}, ...table.hasLabels ? [LABEL_COLUMN] : [],
+                     ...table.columns];
+    const rows = order.sort(table.rows.filter(row => isMatch(row.of, row.label)), columns);
+    const selection = !text ? "" : isSitePrefix(text) ? `, site ${text.toLowerCase()}` : `, matching “${text}”`;
+
+    setText($("#bill-notice"), table.noticeOf(rows));
+    setText($("#bill h3"), `${subject}, ${monthText(month)}${selection}${remark && ` (${remark})`}`);
+    $("thead", section).replaceChildren(...titleRows(columns));
+    $("tbody", section).replaceChildren(...rows.slice(0, wanted)
+        .map(row => tableRow(element("bdi", {}, keyOf(row)), row.label || "", member => row[member])));
+    $("tfoot", section).replaceChildren(
+        tableRow("Total", "", member => rows.reduce((total, row) => total + row[member], 0)));
+    Object.assign($("#bill-download"), {disabled: rows.length === 0, onclick: () => download(rows, text)});
+    moreButton.hidden = rows.length <= wanted;
+    setText($(".summary", section), summaryOf(rows.length, text));
+}
+
+/** @param {Range} range @param {string} month @param {Table} content */
+export function showTable(range, month, content) {
+    const rows = content.rows.map(row => ({...row, label: content.labels.get(row.of)}));
+
+    table = {...content, rows, range, month, hasLabels: rows.some(row => row.label)};
+    wanted = FIRST_ROWS;
+    setText($("#bill-gaps"), gapsText(range, "bill"));
+    $("#bill").hidden = rows.length === 0;
+    render();
+}
+
+/** @param {number} rows */
+function showFirst(rows) {
+    wanted = rows;
+    if (table && !section.hidden)
+        render();
+}
+
+filter.oninput = () => showFirst(FIRST_ROWS);
+moreButton.onclick = () => {
+    const next = wanted;
+
+    showFirst(wanted + MORE_ROWS);
+    ($("a", $("tbody", section).rows[next]) || filter).focus();
+};
+addEventListener("beforeprint", () => showFirst(Infinity));

@@ -68,10 +68,12 @@ async function fetchPreview(of) {
 /** @param {HTMLElement} details @param {Preview} preview */
 function showPreview(details, preview) {
     const isDoubtful = preview.calls > 0 || isUnknown(preview);
+    // The sheet scrolls, so the keyboard must reach it.
+    const sheet = Object.assign(staySheet(preview.statements, preview.phone),
+                                {tabIndex: 0, role: "region", ariaLabel: "Statement"});
 
     $("#confirm").classList.add("has-sheet");
-    details.replaceChildren(staySheet(preview.statements, preview.phone),
-                            ...warningsOf(preview).map(text => element("p", {className: "banner"}, text)));
+    details.replaceChildren(sheet, ...warningsOf(preview).map(text => element("p", {className: "banner"}, text)));
     setText($("#confirm-text"), consequence(preview));
     Object.assign($("#confirm-submit"), {textContent: isDoubtful ? "Check out anyway" : "Check out",
                                          disabled: Boolean(preview.statements.stay.refusal)});

@@ -17,10 +17,14 @@ export function revealLastStay(stay) {
 /** @param {Phone} phone */
 const subjectOf = ({phone, stay}) => JSON.stringify([phone, stay.since_ms]);
 
+export function hideLastStay() {
+    card.hidden = true;
+}
+
 /** Hides the amounts if they are those of another phone or check-out. @param {Phone} phone */
 export function hideOutdatedStay(phone) {
     if (card.dataset.subject !== subjectOf(phone))
-        card.hidden = true;
+        hideLastStay();
 }
 
 /** @param {Phone} phone @param {(Node | string)[]} content */

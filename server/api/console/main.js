@@ -16,7 +16,7 @@ import {loadVoteResults} from "./vote_results.js";
 import {loadVotes} from "./votes.js";
 
 const SCAN_MS = 10000; // interval for the views that make the node scan a table
-const TABS_PER_ROW = 5; // on a narrow screen
+const TABS_PER_ROW = 6; // on a narrow screen
 const SCAN_PAUSE = 20; // After a slow scan, the pause is this many times as long as the scan.
 const FREEPBX_PROXY = "/modules/tally/console/index.php/"; // the path of the console in the FreePBX module
 
@@ -37,7 +37,7 @@ const VIEWS = [
     {name: "quotas", load: loadQuotas, pollMs: SCAN_MS},
     {name: "phones", load: loadPhones, pollMs: SCAN_MS},
     {name: "phone", load: loadPhone, pollMs: POLL_MS, tab: "phones"},
-    {name: "bill", load: loadBill, tab: "quotas"},
+    {name: "bill", load: loadBill},
     {name: "activity", load: loadActivity},
     {name: "history", load: loadHistory}];
 
@@ -118,7 +118,7 @@ async function signIn(secret) {
     for (const each of document.querySelectorAll(".needs-history"))
         each.toggleAttribute("hidden", session.token.history.length === 0 || session.token.read.length === 0);
     const tabs = document.querySelectorAll("header nav a:not([hidden], .irrelevant)").length;
-    $("header nav").style.setProperty("--tabs", Math.min(tabs, TABS_PER_ROW));
+    $("header nav").style.setProperty("--tabs", Math.ceil(tabs / Math.ceil(tabs / TABS_PER_ROW)));
     $("#console").classList.toggle("corrects", session.token.correct.length > 0);
     $("#sign-in").hidden = true;
     $("#console").hidden = false;

@@ -1,6 +1,7 @@
 // Finds reasons to doubt that a call would ever find a new note, or a quota's new key.
 import {list, may, request, session} from "./api.js";
 import {$} from "./dom.js";
+import {LABELS_LIST} from "./labels.js";
 
 const SAMPLE_KEYS = 20; // how many keys show whether a list holds phone numbers
 const PHONE_KINDS = ["number", "prefix", "incomplete", "trunk_prefix"];
@@ -54,8 +55,8 @@ export function caseWarning(name) {
 
 /** @param {string} name */
 export const newListWarning = name => caseWarning(name) ||
-    // An administrator who grants a name has chosen it.
-    (session.token.write.includes(name) ? ""
+    // An administrator who grants a name has chosen it, and labels need no dialplan.
+    (session.token.write.includes(name) || name === LABELS_LIST ? ""
         : `There is no list ${name} yet. A new list has no effect until the dialplan reads it.`);
 
 /** @param {string} key @param {string[]} sample */
@@ -80,5 +81,6 @@ export async function noteWarnings({name, of}) {
     const sample = await sampleKeys(name);
 
     return [sample === null ? caseWarning(name) : sample.length === 0 ? newListWarning(name) : "",
-            of ? await keyWarning(of, sample || []) : ""].filter(Boolean).join("\n");
+            // The key of a label is a phone's name, which need not be a caller's number.
+            of && name !== LABELS_LIST ? await keyWarning(of, sample || []) : ""].filter(Boolean).join("\n");
 }

@@ -14,7 +14,7 @@ import {denialsIn, deniedRow, quotaTitle, usageRow} from "./usage.js";
 
 /** @typedef {import("./status.js").Status} Status @typedef {import("./status.js").ClusterNode} ClusterNode */
 
-const TRUNKS_SHOWN = 8, ROWS_SHOWN = 5;
+const TRUNKS_SHOWN = 8, DENIALS_SHOWN = 8, ROWS_SHOWN = 5;
 const PAGE_MS = 10000; // Each page of a ranking makes the node scan thousands of totals.
 const fullestQuotas = pacedListing("quotas", {sort: "fullest", limit: ROWS_SHOWN}, PAGE_MS);
 const highestCounters = pacedListing("counters", {sort: "total", limit: ROWS_SHOWN}, PAGE_MS);
@@ -133,7 +133,7 @@ export async function loadOverview(signal, isPoll) {
     await showLocks(locks, signal);
     showPanel("#trunks", trunksOf(usage.limits, today).filter(trunk => !isBookkeeping(trunk.name, usage)), trunkRow,
               "No calls in the limits that you may see.", TRUNKS_SHOWN);
-    showPanel("#denied", denialsIn(usage), deniedRow, "None in the limits and quotas that you may see.", ROWS_SHOWN);
+    showPanel("#denied", denialsIn(usage), deniedRow, "None that you may see.", DENIALS_SHOWN);
     setText($("#today-remarks"), remarksOn(today));
     await Promise.all([showQuotas(locks, signal), showCounters(today, signal)]);
 }

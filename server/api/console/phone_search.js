@@ -1,13 +1,21 @@
 // The first page's search for a phone or caller.
 import {request} from "./api.js";
 import {$, element, formatTime, phoneLink, renderRows, setText, viewUrl} from "./dom.js";
+import {byText, isSitePrefix, phoneMatcher} from "./phone_filter.js";
 import {TYPING_MS, callerOf, searchTerms} from "./search.js";
 
 /**
  * @typedef {{summary: string, summary_parts?: {before: string, time_ms: number, after: string}}} Verdict
- * @typedef {Verdict & {phone: string, state: string}} Match
+ * @typedef {Verdict & {phone: string, state: string, label?: string}} Match
  */
-/** @typedef {{matches: Match[], hint: string, target?: Match}} Found Enter opens `target`. */
+/**
+ * @typedef {object} Found
+ * @property {Match[]} matches
+ * @property {boolean} more The node may have further matches.
+ * @property {Match} [typed] The match that is the text in any spelling.
+ * @property {Match} [offered] Otherwise, a row that opens the text as a phone.
+ * @property {Match} [target] Enter opens it.
+ */
 
 const form = $("#phone-search"), input = $("input", form), results = $("#phone-results");
 let timer = 0;
@@ -17,16 +25,18 @@ export const verdictText = ({summary, summary_parts: parts}) =>
     parts ? parts.before + formatTime(parts.time_ms) + parts.after : summary;
 
 /** @param {Match} match */
-export const phoneRow = ({phone, state, ...verdict}) => element("li", {}, element(
+export const phoneRow = ({phone, label = "", state, ...verdict}) => element("li", {}, element(
     "div", {className: state === "ok" || state === "unknown" ? "" : "danger"},
     element("p", {className: "usage"}, element("bdi", {className: "key"}, phoneLink(phone)),
+            element("bdi", {className: "label"}, label),
             element("span", {}, verdictText(verdict)))));
 
-/** Puts 101 before 1001. */
-export const comparePhones = new Intl.Collator([], {numeric: true}).compare;
+/** Returns the first match of each phone. @param {Match[]} matches */
+export function distinctPhones(matches) {
+    const seen = new Set();
 
-/** @param {Match[]} matches */
-export const sortPhones = matches => [...matches].sort((a, b) => comparePhones(a.phone, b.phone));
+    return matches.filter(({phone}) => !seen.has(phone) && seen.add(phone));
+}
 
 /** Returns the match that is the text in any spelling. @param {string} text @param {Match[]} matches */
 async function findTyped(text, matches) {
@@ -42,17 +52,21 @@ async function findTyped(text, matches) {
 
 /** @param {string} text @returns {Promise<Found>} */
 export async function findPhones(text) {
-    const key = callerOf(text) || text;
-    const pages = await Promise.all([...searchTerms(key)].map(search => request("GET", "phones", {search})));
-    const found = sortPhones([...new Map(pages.flatMap(page => page.phones).map(each => [each.phone, each])).values()]);
-    const hint = pages.some(page => page.more) ? "There may be more. Type the whole number or name." : "";
-    const typed = await findTyped(key, found);
+    const key = callerOf(text) || text, isMatch = phoneMatcher(text);
+    // The separators of a number may be part of a label.
+    const terms = new Set([...searchTerms(key), text]);
+    const pages = await Promise.all([...terms].map(search => request("GET", "phones", {search})));
+    const matches = distinctPhones(pages.flatMap(page => page.phones))
+        .filter(each => !isSitePrefix(text) || isMatch(each.phone)).sort(byText("phone"));
+    const more = pages.some(page => page.more), typed = await findTyped(key, matches);
+    const labelled = matches.filter(({label = ""}) => label.toLowerCase() === text.toLowerCase());
 
-    if (typed)
-        return {matches: [typed, ...found.filter(each => each !== typed)], hint, target: typed};
+    if (typed || (isSitePrefix(text) && matches.length > 0))
+        return {matches, more, typed, target: typed};
     // Its page still has the statements of earlier months, and takes a first payment.
     const offered = {phone: key, state: "unknown", summary: "Not found; open it as typed"};
-    return {matches: [...found, offered], hint, target: found.length === 0 ? offered : undefined};
+    return {matches, more, offered: labelled.length === 0 ? offered : undefined,
+            target: matches.length === 0 ? offered : labelled.length === 1 && !more ? labelled[0] : undefined};
 }
 
 /** Opens the typed phone when a search is submitted. @param {HTMLInputElement} field */
@@ -72,13 +86,14 @@ export async function searchPhones() {
     const text = input.value.trim();
 
     clearTimeout(timer);
-    const {matches, hint} = !text ? {matches: [], hint: ""}
-        : await findPhones(text).catch(error => ({matches: [], hint: error.message}));
+    const {matches = [], more, typed, offered, failure = ""} = !text ? {}
+        : await findPhones(text).catch(error => ({failure: error.message}));
     if (text !== input.value.trim())
         return;
     results.hidden = !text;
-    renderRows(results, matches, phoneRow);
-    setText($("#phone-results > .hint"), hint);
+    renderRows(results, distinctPhones([typed, ...matches, offered].filter(Boolean)), phoneRow);
+    setText($("#phone-results > .hint"), failure);
+    Object.assign($("#phone-results > a"), {hidden: !more, href: viewUrl("phones", {search: text})});
 }
 
 input.oninput = () => {

@@ -1,9 +1,10 @@
 // Hides the tabs and panels for which the token has no right. Such an element lists the rights that make it useful, as
 // in data-needs="read:note write:note". A hidden page still opens by its URL.
 //
-// A right is granted on a name, whatever is stored under it. A name is therefore taken to be of the kinds that the node
-// and the outbound rules use it for, and of any kind if it is a pattern or has no use yet.
+// A right is granted on a name, whatever is stored under it, so a name counts as every kind. The exceptions are the
+// names whose use Tally itself defines. What is stored under one of those may add a kind, but never removes one.
 import {listAll, request, session} from "./api.js";
+import {LABELS_LIST} from "./labels.js";
 import {MANUAL_LOCK_NOTE} from "./locks.js";
 import {isSwitch} from "./notes.js";
 import {CALLS_QUOTA, LOCK_QUOTA, MINUTES_QUOTA, PREPAID_QUOTA} from "./quota_totals.js";
@@ -18,8 +19,11 @@ const KINDS = ["counter", "note", "switch", "limit", "quota", "phone"];
  */
 const USES_OF_RULES = [
     [CALLS_QUOTA, "quota"], [MINUTES_QUOTA, "quota"], [PREPAID_QUOTA, "quota"], [LOCK_QUOTA, "quota"],
-    [MANUAL_LOCK_NOTE, "phone"], ["barred", "note"],
+    [MANUAL_LOCK_NOTE, "phone"], ["barred", "note"], [LABELS_LIST, "note"], [LABELS_LIST, "phone"],
     ...BOOKKEEPING_LIMITS.map(name => /** @type {Use} */ ([name, "phone"]))];
+
+/** @param {string} name */
+const isOfRules = name => USES_OF_RULES.some(([used]) => used === name);
 
 /** Returns what the node stores under the names that the token may read. @returns {Promise<Use[]>} */
 async function fetchUses() {
@@ -37,8 +41,8 @@ async function fetchUses() {
 async function knownUses() {
     const {read} = session.token;
 
-    // A pattern counts as any kind, and its listings may be long.
-    if (read.length === 0 || read.some(name => name.endsWith("*")))
+    // Any other name shows all tabs, and the listings of a pattern may be long.
+    if (read.length === 0 || !read.every(isOfRules))
         return USES_OF_RULES;
     return fetchUses().then(uses => [...USES_OF_RULES, ...uses], () => []);
 }
@@ -56,11 +60,11 @@ export function showRelevant(need) {
 export async function hideIrrelevant(seesNodes) {
     const uses = await knownUses(), rights = new Set(seesNodes ? ["read:node"] : []);
 
-    for (const right of /** @type {const} */ (["read", "write", "correct"]))
+    for (const right of /** @type {const} */ (["read", "write", "correct", "history"]))
         for (const name of session.token[right]) {
             const kinds = uses.filter(([used]) => used === name).map(([, kind]) => kind);
 
-            for (const kind of kinds.length > 0 ? kinds : KINDS)
+            for (const kind of isOfRules(name) && kinds.length > 0 ? kinds : KINDS)
                 rights.add(`${right}:${kind}`);
         }
     for (const each of document.querySelectorAll("[data-needs]"))

@@ -1,11 +1,13 @@
 // The statement on a phone's page, with its controls. The URL holds the choice, as in
 // #phone?of=302&name=prepaid&month=2026-11 or #phone?of=302&stay=last.
 import {HISTORY_TIMEOUT_MS, mayHistory, request} from "./api.js";
-import {isMonth, monthBefore, monthOptions} from "./billing.js";
+import {isMonth, monthBefore, monthOptions, monthText} from "./billing.js";
+import {hideOutdatedAmounts, loadOpenStay, showCurrentAmounts} from "./current_amounts.js";
 import {$, element, refresh, setOptions, showError, urlOptions, viewUrl} from "./dom.js";
-import {hideOutdatedStay, loadLastStay} from "./last_stay.js";
+import {hideLastStay, hideOutdatedStay, loadLastStay} from "./last_stay.js";
+import {fetchMonth, monthSheet, monthSummary} from "./month_sheet.js";
 import {LOCK_QUOTA, MINUTES_QUOTA, PREPAID_QUOTA, UNITS} from "./quota_totals.js";
-import {downloadStatement, fetchStatement, statementSheet, timeFormat} from "./statement_sheet.js";
+import {downloadStatement, timeFormat} from "./statement_sheet.js";
 import {downloadStay, fetchStay, staySheet} from "./stay_sheet.js";
 
 /** @typedef {import("./statement_sheet.js").Choice} Choice @typedef {import("./phone.js").Phone} Phone */
@@ -15,6 +17,8 @@ const STAY_ID_DIGITS = 13;
 
 const panel = $("#statement"), form = $("form", panel), fields = form.elements, sheet = $("#statement-sheet");
 let loading = new AbortController();
+/** @type {string | null} The phone's totals when its open stay was last read, or null if the page does not show that. */
+let totalsRead = null;
 
 /** Returns "" if the token may see none of the quotas by which a phone is billed. @param {Phone} phone */
 const defaultQuota = ({stay}) => [stay.quota, MINUTES_QUOTA, PREPAID_QUOTA].find(mayHistory) || "";
@@ -70,17 +74,45 @@ function showPlaceholder(text) {
     sheet.replaceChildren(element("p", {className: "hint"}, text));
 }
 
+/** @param {Phone} phone */
+const totalsOf = ({balances}) => JSON.stringify(balances.map(({name, period, amount}) => [name, period, amount]));
+
+/** Reads the open stay again if a call or a correction has changed a total. @param {Phone} phone */
+export function updateOpenStay(phone) {
+    if (totalsRead === null || totalsRead === totalsOf(phone))
+        return;
+    totalsRead = totalsOf(phone);
+    loadOpenStay(phone, defaultQuota(phone), undefined, loading.signal);
+}
+
+/**
+ * Shows the amounts below the phone's buttons. A user who has chosen a month sees only that month's.
+ * @param {Phone} phone @param {Choice} choice @param {any} statement That of the sheet. @param {AbortSignal} signal
+ */
+async function showAmounts(phone, choice, statement, signal) {
+    const {month, first, last} = urlOptions(), stay = choice.stay ? statement : undefined;
+
+    if (statement.bill && (month || first)) {
+        hideLastStay();
+        return showCurrentAmounts(first ? `${first} to ${last}` : monthText(choice.month),
+                                  monthSummary(statement, choice, phone));
+    }
+    totalsRead = totalsOf(phone);
+    await loadOpenStay(phone, defaultQuota(phone), stay, signal);
+    await loadLastStay(phone, defaultQuota(phone), stay, signal);
+}
+
 /** @param {Phone} phone @param {Choice} choice @param {AbortSignal} signal */
 async function showSheet(phone, choice, signal) {
-    const statement = await (choice.stay ? fetchStay : fetchStatement)(choice, signal);
+    const statement = await (choice.stay ? fetchStay : fetchMonth)(choice, signal);
 
     signal.throwIfAborted();
     fields.period.hidden = true;
     sheet.replaceChildren(choice.stay ? staySheet(statement, phone)
-        : statementSheet(statement, choice, phone, fields.period));
+        : monthSheet(statement, choice, phone, fields.period));
     $("#statement-print").disabled = $("#statement-download").disabled = false;
-    $("#statement-download").onclick = () => (choice.stay ? downloadStay : downloadStatement)(statement, choice);
-    await loadLastStay(phone, defaultQuota(phone), choice.stay ? statement : undefined, signal);
+    $("#statement-download").onclick = () => (choice.stay ? downloadStay : downloadStatement)(statement, choice, phone);
+    await showAmounts(phone, choice, statement, signal);
 }
 
 /**
@@ -139,6 +171,8 @@ export function loadStatement(phone) {
     loading.abort();
     const {signal} = loading = new AbortController();
 
+    totalsRead = null;
+    hideOutdatedAmounts(phone);
     hideOutdatedStay(phone);
     showPlaceholder("Reading the log…");
     showError(panel, "");

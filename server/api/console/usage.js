@@ -3,7 +3,7 @@ import {listAll, may, mayHistory, request} from "./api.js";
 import {openTopUp} from "./corrections.js";
 import {$, element, formatTime, historyLink, periodText, phoneLink, plural, renderRows, rowButton, setText,
         viewUrl} from "./dom.js";
-import {UNLOCK_ADVICE} from "./locks.js";
+import {MANUAL_LOCK_NOTE, UNLOCK_ADVICE} from "./locks.js";
 import {openNewKey} from "./new_key.js";
 import {markQuotas} from "./quota_marks.js";
 import {confirmReset} from "./quota_reset.js";
@@ -17,9 +17,12 @@ import {isBookkeeping} from "./trunks.js";
  * @typedef {Usage & {period: string, ends_ms?: number, last_ends_ms?: number, prepaid?: boolean}} Quota
  * @typedef {import("./quota_marks.js").Marks} Marks
  * @typedef {{kind: string, name: string, denied_today: number, last_denied_ms?: number | null}} Denials
+ *     `kind` is limit, quota, or the cause of a refusal by the outbound rules.
  */
 
 const QUOTA_NAMES_MAX = 20; // in a line of text
+/** @type {Record<string, string>} */
+const DENIAL_KINDS = {limit: "Limit", quota: "Quota", barred: "Barred numbers", locked: "Locked phones"};
 
 const quotas = new SearchView("quotas", quotaRow,
                               text => [...searchTerms(text)].map(search => ({search, exhausted: true})));
@@ -60,19 +63,32 @@ const limitRow = limit => usageRow("limit", limit, [
 /** @param {Denials} denials */
 export const deniedRow = ({kind, name, denied_today: count, last_denied_ms: lastMs}) => element("li", {}, element(
     "div", {className: "danger"},
-    element("p", {className: "usage"}, element("bdi", {className: "key"}, historyLink({kind, name}, name)),
+    element("p", {className: "usage"}, element("bdi", {className: "key"},
+        kind === "locked" ? "Manual locks" : kind === "barred" ? name : historyLink({kind, name}, name)),
             element("span", {}, `${count.toLocaleString()} denied`)),
-    element("small", {}, (kind === "limit" ? "Limit" : "Quota") +
+    element("small", {}, DENIAL_KINDS[kind] +
             (lastMs ? `, last at ${new Date(lastMs).toLocaleTimeString([], {timeStyle: "short"})}` : ""))));
 
 /**
- * Returns those that have denied calls today, most first.
- * @param {{limits?: any[], quotas: any[]}} usage The response to GET /v1/usage. @returns {Denials[]}
+ * Returns the limits, quotas and rules that have denied calls today, most first. A quota's row includes the calls that
+ * the outbound rules have refused after reading it.
+ * @param {{limits: any[], quotas: any[], rules?: any[]}} usage The response to GET /v1/usage. @returns {Denials[]}
  */
-export const denialsIn = ({limits = [], quotas: names}) =>
-    [...limits.map(item => ({...item, kind: "limit"})), ...names.map(item => ({...item, kind: "quota"}))]
-        .filter(item => item.denied_today > 0 && !item.internal).sort((a, b) => b.denied_today - a.denied_today)
-        .map(({kind, name, denied_today, last_denied_ms}) => ({kind, name, denied_today, last_denied_ms}));
+export function denialsIn({limits, quotas: names, rules = []}) {
+    const kindOfRule = ({name, cause}) => cause === "barred" || name === MANUAL_LOCK_NOTE ? cause : "quota";
+    const all = [...limits.map(item => ({...item, kind: "limit"})), ...names.map(item => ({...item, kind: "quota"})),
+                 ...rules.map(item => ({...item, kind: kindOfRule(item)}))];
+    /** @type {Map<string, Denials>} */
+    const rows = new Map();
+
+    for (const {kind, name, ...item} of all.filter(each => each.denied_today > 0 && !each.internal)) {
+        const sum = rows.get(`${kind} ${name}`) || {denied_today: 0, last_denied_ms: 0};
+
+        rows.set(`${kind} ${name}`, {kind, name, denied_today: sum.denied_today + item.denied_today,
+                                     last_denied_ms: Math.max(sum.last_denied_ms, item.last_denied_ms)});
+    }
+    return [...rows.values()].sort((a, b) => b.denied_today - a.denied_today);
+}
 
 /** Returns the limits, sorted by name and key. @param {AbortSignal} signal */
 async function fetchLimits(signal) {
@@ -139,7 +155,7 @@ function showQuotaLinks(names) {
 /** @param {AbortSignal} signal @param {boolean} isPoll */
 export async function loadQuotas(signal, isPoll) {
     const [names, usage] = await Promise.all([quotas.loadNames(signal), request("GET", "usage")]);
-    const denied = denialsIn({quotas: usage.quotas}).slice(0, QUOTA_NAMES_MAX)
+    const denied = denialsIn(usage).filter(each => each.kind === "quota").slice(0, QUOTA_NAMES_MAX)
         .map(each => `${each.name} (${each.denied_today.toLocaleString()})`);
 
     setText($("#quotas-denied"), denied.length > 0 ? `Calls denied today at this node: ${denied.join(", ")}` : "");

@@ -58,6 +58,7 @@ class Bill(HotelConsoleTest):
 
     def test_a_token_without_a_right_to_credit_sees_the_same_minutes_to_bill(self):
         self.make_calls()
+        self.put("phone-labels", "Suite", of="302")  # The token may not read this list either.
         self.open_bill("accounts")
         self.wait_rows("#bill :is(thead, tfoot) tr", "Phone Used To bill", "Total 77 37")
 

@@ -1,19 +1,22 @@
 """The pages of a hotel's front desk show what its token may use, and do not mislead about locks, times or amounts."""
 
 import re
+from collections import Counter
 
 from support.browser import PHONE
 from support.hotel_console import CAPPED, PREPAID, HotelConsoleTest
 from support.http_api import token, wait_serving
 from support.limit_callers import LimitCall
 from support.phones import dial_out
+from support.shifted_clock import DAY
 
 FRAUD = CAPPED | {"FRAUD_CAP": "1,for=1h"}
-DESK_TABS = "Overview", "Phones", "Lists", "Quotas", "Activity"
+DESK_TABS = "Overview", "Phones", "Bill", "Lists", "Quotas", "Activity"
 
 
 class DeskPages(HotelConsoleTest):
     tokens = (token("lists", read="blacklist night", write="blacklist night") +
+              token("labels", read="phone-labels", write="phone-labels") +
               token("trunk", read="outbound", history="outbound"))
 
     def lock_for_fraud(self):
@@ -68,19 +71,41 @@ class DeskPages(HotelConsoleTest):
         self.check_both_layouts("desk-overview")
         self.switch_to("cleo")
         self.wait_rows("nav a", "Overview", "Phones", "Quotas")
-        self.switch_to("lists")  # Its names have no use yet, so they could be anything.
-        self.wait("nav a", lambda texts: len(texts) == 8)
-        self.put("blacklist", "spam", of="0305550100")
-        self.put("night", "off")
-        self.switch_to("lists")
-        self.wait_rows("nav a", "Overview", "Lists", "Switches")
+        self.switch_to("labels")
+        self.wait_rows("nav a", "Overview", "Phones", "Lists")
+
+    def test_an_empty_list_and_an_expired_switch_keep_their_tabs_if_counters_have_their_names(self):
+        self.dial("blacklist")
+        self.dial("night")
+        self.put("night", "on", **{"for": "1m"})
+        self.clock.set(self.clock.now() + 120)
+        self.assertEqual(self.notes("night"), {})
+        self.visit("overview", secret="secret-of-lists")
+        self.wait_rows("nav a", "Overview", "Phones", "Counters", "Votes", "Lists", "Switches", "Limits", "Quotas")
+
+    def test_denied_today_counts_each_call_that_the_rules_refuse_once(self):
+        rules = CAPPED | {"BARRED": "barred", "FRAUD_CAP": "2,for=1h"}
+        self.server.ctl("remember", "barred=yes", "--of", "0900*")
+        self.server.ctl("lock", "202", "--force")
+        results = [*(dial_out(self.server, "201", rules, number="09001234567") for _ in range(5)),
+                   *(dial_out(self.server, "202", rules) for _ in range(4)),
+                   *(dial_out(self.server, "203", rules) for _ in range(5)),
+                   *(dial_out(self.server, "204", CAPPED | {"MONTHLY_CALLS": "1"}) for _ in range(3))]
+        self.assertEqual(Counter(results), {"barred": 5, "locked": 7, "no-calls": 2, "allowed": 3})
+        self.visit("overview", secret="secret-of-reception")
+        self.wait_rows("#denied .usage",
+                       "barred 5 denied", "Manual locks 4 denied", "toll-fraud 3 denied", "outbound 2 denied")
+        self.check_both_layouts("denied")
+        self.assertEqual(self.ask(200, "GET", "/v1/usage", secret="secret-of-kiosk").json["rules"], [])
+        self.advance(DAY)
+        self.wait_text("#denied > .hint", "None")
 
     def test_a_tab_stays_if_a_site_uses_a_name_of_the_rules_for_another_kind(self):
         self.dial("minutes")
         self.put("prepaid", "on")
         self.addCleanup(LimitCall(self.server, "outbound=10").end)
         self.visit("overview", secret="secret-of-reception")
-        self.wait("nav a", lambda texts: len(texts) == 9)
+        self.wait("nav a", lambda texts: len(texts) == 10)
 
     def test_a_counter_at_0_keeps_its_tab_if_a_quota_has_its_name(self):
         self.dial("outbound")

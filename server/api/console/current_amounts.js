@@ -1,0 +1,49 @@
+// The first amounts on a phone's page: those of the month that the URL names, or else those of the room's current
+// guest. They precede the latest check-out's, which a clerk could otherwise take for them.
+import {$, element} from "./dom.js";
+import {fetchStay, hasBegun, staySummary} from "./stay_sheet.js";
+
+/** @typedef {import("./phone.js").Phone} Phone */
+
+const card = $("#phone-current");
+let latestRead = 0;
+
+/** Hides the amounts if they are those of another phone, range or stay. @param {Phone} phone */
+export function hideOutdatedAmounts({stay}) {
+    const subject = JSON.stringify([location.hash, stay.since_ms]);
+
+    if (card.dataset.subject !== subject)
+        card.hidden = true;
+    card.dataset.subject = subject;
+}
+
+/** @param {string} title @param {(Node | string)[]} content */
+export function showCurrentAmounts(title, content) {
+    card.hidden = false;
+    card.replaceChildren(element("h3", {}, title), ...content);
+}
+
+/**
+ * Shows the open stay of a phone that has been checked out before, once that stay has a call or a payment.
+ * @param {Phone} phone @param {string} name A quota whose history the token may see.
+ * @param {import("./stay_sheet.js").StayStatements | undefined} shown The stay in the statement, if that shows one.
+ * @param {AbortSignal} signal
+ */
+export async function loadOpenStay(phone, name, shown, signal) {
+    const read = ++latestRead;
+
+    if (!phone.stay.since_ms || !name)
+        return;
+    const result = shown && shown.stay.until_ms === null ? shown
+        : await fetchStay({of: phone.phone, name, stay: "this"}, signal).catch(error => error);
+
+    if (signal.aborted || read !== latestRead)
+        return;
+    if (result instanceof Error)
+        showCurrentAmounts("This stay",
+                           [element("p", {className: "banner"}, `Its amounts could not be read. ${result.message}`)]);
+    else if (hasBegun(result))
+        showCurrentAmounts("This stay", staySummary(result, phone));
+    else
+        card.hidden = true;
+}

@@ -1,0 +1,75 @@
+// Reads the statement of a month or of some days, with the phone's row of the bill, and lays them out as one sheet.
+import {HISTORY_TIMEOUT_MS, mayHistory, request, sentence} from "./api.js";
+import {gapsText, rowsOfOnePeriod} from "./billing.js";
+import {joinCredit} from "./credit_calls.js";
+import {element, plural} from "./dom.js";
+import {MINUTES_QUOTA, PREPAID_QUOTA} from "./quota_totals.js";
+import {amountsList, routesList} from "./sheet_amounts.js";
+import {callsTable, correctionTables, fetchStatement, rangeOf, sheetHeading, timeFormat,
+        unitOf} from "./statement_sheet.js";
+
+/**
+ * @typedef {import("./statement_sheet.js").Choice} Choice
+ * @typedef {import("./statement_sheet.js").Row} Row
+ * @typedef {import("./phone.js").Phone} Phone
+ * @typedef {object} Billed
+ * @property {import("./bill_minutes.js").Row} [bill] Absent if the phone has no minutes that the token may see.
+ * @property {Row[]} [credit] The statement of its credit, if that has paid for some of the minutes.
+ * @property {string} [failure] Why the bill could not be read.
+ * @typedef {import("./statement_sheet.js").Statement & Billed} MonthStatement
+ */
+
+/** @param {Choice} choice @param {AbortSignal} signal @returns {Promise<Billed>} */
+async function fetchBilled(choice, signal) {
+    const {rows: [bill]} = await request("GET", "bill", {of: choice.of, ...rangeOf(choice)}, undefined,
+                                         {timeoutMs: HISTORY_TIMEOUT_MS, signal});
+
+    if (!bill || !bill.prepaid || choice.name !== MINUTES_QUOTA || !mayHistory(PREPAID_QUOTA))
+        return {bill};
+    const {rows} = await fetchStatement({...choice, name: PREPAID_QUOTA}, signal);
+    return {bill, credit: rowsOfOnePeriod(rows, "none")};
+}
+
+/** @param {Choice} choice @param {AbortSignal} signal @returns {Promise<MonthStatement>} */
+export async function fetchMonth(choice, signal) {
+    const statement = await fetchStatement(choice, signal);
+
+    if (![MINUTES_QUOTA, PREPAID_QUOTA].includes(choice.name) || !mayHistory(MINUTES_QUOTA))
+        return statement;
+    return {...statement, ...await fetchBilled(choice, signal)
+        .catch(error => ({failure: `The minutes to bill could not be read. ${error.message}`}))};
+}
+
+/**
+ * Returns the amounts that the Bill page has for the phone, and their warnings.
+ * @param {MonthStatement} statement @param {Choice} choice @param {Phone} phone
+ */
+export function monthSummary(statement, {name}, phone) {
+    const {bill, failure} = statement, unit = unitOf(MINUTES_QUOTA, name === MINUTES_QUOTA ? statement.rows : [], phone);
+    const warnings = [gapsText(statement, "statement"), failure, bill && bill.warning && sentence(bill.warning)];
+    // A token that may not see the credit has the other two amounts.
+    const amounts = !bill ? [] : [
+        ...bill.minutes !== bill.to_bill ? [["Used", bill.minutes]] : [],
+        ...bill.prepaid ? [["Paid from credit", bill.prepaid]] : [], ["To bill", bill.to_bill]];
+
+    return [element("p", {className: "banner"}, warnings.filter(Boolean).join(" ")),
+            amountsList(amounts.map(([title, amount]) => [title, plural(amount, unit)])), routesList(bill || {})];
+}
+
+/**
+ * @param {MonthStatement} statement @param {Choice} choice @param {Phone} phone
+ * @param {HTMLSelectElement} periodMenu
+ */
+export function monthSheet(statement, choice, phone, periodMenu) {
+    const {name, period} = choice, {bill, credit} = statement, times = timeFormat(statement.time_zone);
+    const ofPeriod = rowsOfOnePeriod(statement.rows, period, periodMenu), unit = unitOf(name, ofPeriod, phone);
+    const rows = credit ? joinCredit(ofPeriod, credit, bill.prepaid).rows : ofPeriod;
+
+    return element(
+        "div", {className: "sheet"},
+        sheetHeading(phone, name, statement, name !== MINUTES_QUOTA && bill && bill.to_bill > 0
+            ? `The calls to bill are in the statement of ${MINUTES_QUOTA}.` : ""),
+        ...monthSummary(statement, choice, phone),
+        callsTable("Calls", unit, rows, times) || element("p", {}, "The log has no calls in this range."),
+        ...correctionTables("Payments and other corrections", unit, rows, times));
+}

@@ -1,0 +1,135 @@
+"""Labels phones in a real browser, and sorts and filters Phones and Bill."""
+
+from support.browser import HOSTILE
+from support.console import ENTER
+from support.hotel_console import HotelConsoleTest
+
+LABELS = "phone-labels"
+
+
+class Labels(HotelConsoleTest):
+    def sort_by(self, member):
+        self.click(f'section:not([hidden]) .sort[data-member="{member}"]')
+
+    def label_many(self, phones):
+        self.ask(200, "POST", f"/v1/notes/{LABELS}",
+                 {"notes": [{"of": phone, "value": f"Room {phone}"} for phone in phones]})
+
+    def test_labels_are_edited_and_imported_and_stay_text(self):
+        self.talk(3)
+        self.visit("phones")
+        self.click("#import-labels")
+        self.fill("#import-text", "Extension;Name\n301;Büro Süd\n1001;=1+1\nfront-desk;Lobby\n")
+        self.wait_rows("#import-submit", "Import 3 notes")
+        self.assertEqual(self.texts("#importer :is(.error, .question), #import-findings strong"), [])
+        self.click("#import-submit")
+        self.wait_closed()
+        self.wait_keys("301", "302", "1001", "front-desk")
+        self.fill("#phones-view input", "BÜRO")
+        self.wait_rows("#phones-view li:first-child .usage > bdi", "301", "Büro Süd")
+
+        self.go("phone?of=302")
+        self.click("#phone-edit-label")
+        self.put(LABELS, "Suite", of="302")
+        self.window.press(HOSTILE + ENTER)
+        self.wait_text("#label .error", "already exists")
+        self.check_both_layouts("label")
+        self.window.press(ENTER)
+        self.wait_rows("#phone-label", HOSTILE)
+        self.wait_rows("#statement-sheet h3", f"Statement of 302 ({HOSTILE}), minutes")
+        self.check_both_layouts("labelled-phone")
+        self.assertEqual([row[-1] for row in self.download_rows("#statement-download")[:2]], ["label", HOSTILE])
+        self.click("#phone-edit-label")
+        self.fill("#label-text", " " + ENTER)
+        self.wait_rows("#phone-edit-label", "Add label")
+        self.assertEqual(self.values(LABELS), {"301": "Büro Süd", "1001": "=1+1", "front-desk": "Lobby"})
+        self.go("overview")
+        self.fill("#phone-search input", "lobby" + ENTER)
+        self.wait_rows("h2", "front-desk")
+
+    def test_phones_are_sorted_and_a_search_reaches_all_its_matches(self):
+        rooms = [f"b-{room}" for room in range(1, 131)]
+        self.label_many([*rooms, "club-1"])
+        self.put(LABELS, "Lab-2", of="302")
+        self.talk(1)
+        self.talk(450, phone="b-7")
+        self.server.ctl("lock", "b-99")
+        self.visit("overview")
+        self.fill("#phone-search input", "b-")
+        self.click("#phone-results > a")
+        self.wait_keys(*rooms[:50])
+        self.click("#phones-view .more")
+        self.wait_keys(*rooms)
+        self.wait_rows("#phones-view > :is(.summary, button)", "130 phones")
+        self.fill("#phones-view input", ENTER)
+        for member, first in (("state", ["b-99", "b-7", "302"]), ("label", ["302", "b-1", "b-2"]),
+                              ("label", ["club-1", "b-130", "b-129"])):
+            self.sort_by(member)
+            self.wait("li .key", lambda texts, first=first: texts[:3] == first)
+        self.wait_rows(".descending:focus", "Label")
+        self.sort_by("state")
+        self.check_both_layouts("labelled-phones")
+
+        callers = [f"guest{number}" for number in range(25)]
+        for caller in callers:
+            self.dial("sms", f"of={caller}")
+        self.sort_by("phone")
+        self.fill("#phones-view input", "gues")
+        self.click("#search-callers")
+        self.wait_keys(*callers, "gues")
+
+    def test_bill_is_sorted_filtered_and_totalled_with_its_labels_and_routes(self):
+        self.pay(60)
+        self.count_call(9, "local", quotas=("minutes", "prepaid"))
+        for minutes, route, phone in ((2, "abroad", "302"), (30, "abroad", "b-1001"), (4, "local", "b-201"),
+                                      (7, "", "b-201"), (50, "local", "club-1")):
+            self.count_call(minutes, route, phone)
+        for phone, label in ("302", "Lab-2"), ("b-201", "=Sales"), ("b-1001", HOSTILE), ("b-202", "Vacant"):
+            self.put(LABELS, label, of=phone)
+        self.visit("overview")
+        self.click('nav [href="#bill"]')
+        self.wait_text("#bill-view .summary", "February 2027")
+        self.window.act('[name="month"] [value="2027-03"]', "click")
+        self.wait_rows("#bill tr", "To bill by route",
+                       "Phone Label Used Paid from credit To bill abroad local No route",
+                       "302 Lab-2 11 9 2 2 0 0", "b-201 =Sales 11 0 11 0 4 7", f"b-1001 {HOSTILE} 30 0 30 30 0 0",
+                       "club-1 50 0 50 0 50 0", "Total 102 9 93 32 54 7")
+        self.check_both_layouts("bill-by-route")
+        for member, phones in (("to_bill", "club-1 b-1001 b-201 302"), ("to_bill", "302 b-201 b-1001 club-1"),
+                               ("route:abroad", "b-1001 302 b-201 club-1")):
+            self.sort_by(member)
+            self.wait_rows("#bill tbody th", *phones.split())
+        self.fill("#bill-filter", "sales")
+        self.wait_rows("#bill tfoot", "Total 11 0 11 0 4 7")
+        self.fill("#bill-filter", "b-")
+        self.wait_rows("#bill :is(h3, tfoot)", "Minutes to bill, March 2027, site b- (so far)", "Total 41 0 41 30 4 7")
+        self.assertEqual(self.download_rows("#bill-download"), [
+            ["of", "minutes", "prepaid", "to_bill", "remark", "to_bill abroad", "to_bill local", "to_bill (no route)",
+             "label"],
+            ["b-1001", "30", "0", "30", "so far", "30", "0", "0", HOSTILE],
+            ["b-201", "11", "0", "11", "so far", "0", "4", "7", "'=Sales"]])
+
+    def test_the_total_and_the_download_cover_the_matches_that_are_not_shown_yet(self):
+        rooms = [f"b-{room}" for room in range(105)]
+        for phone in *rooms, "302":
+            self.dial("minutes", f"of={phone}", "per=month", "by=2")
+        self.visit("bill?month=2027-03")
+        self.wait_rows("#bill tfoot", "Total 212 0 212")
+        self.fill("#bill-filter", "b-")
+        self.wait_rows("#bill :is(tbody th, tfoot)", *rooms[:100], "Total 210 0 210")
+        self.assertEqual([row[0] for row in self.download_rows("#bill-download")[1:]], rooms)
+        self.click("#bill-view .more")
+        self.wait_rows("#bill tbody th", *rooms)
+
+    def test_labels_need_the_right_to_read_their_list(self):
+        self.talk(3)
+        self.label_many(["301", "302"])
+        self.visit("phones", secret="secret-of-kiosk")
+        self.wait_rows("#phones-view :is(button, .key, .label)", "Phone", "State", "302")
+        self.go("phone?of=302")
+        self.wait_text("#statement-sheet", "Statement of 302, ")
+        self.wait_rows("#phone-view > .title", "302")
+        self.go("token=secret-of-dora")  # It may read all names, and write none.
+        self.wait_text("#identity", "dora at")
+        self.go("phone?of=302")
+        self.wait_rows("#phone-view > .title", "302 Room 302")
