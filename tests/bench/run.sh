@@ -43,9 +43,14 @@
 #                                 more; the memory of calls that hold one
 #                      quotas     one hot key against many: CPU time and memory; listing ten times the keys;
 #                                 rolling counts against fixed ones, and a restart with ten times as many
+<<<<<<< Updated upstream
 #                      phones     a page of the list of 2,000 phones against 200: CPU time; sorting and filtering them
 #                                 in the console
 #                      stays      the bill of a stay with ten times the calls: CPU time
+=======
+#                      phones     a page of the list of 2,000 phones against 200: CPU time
+#                      stays      bills and stays with ten times the calls, and with ten times the check-outs: CPU time
+>>>>>>> Stashed changes
 #                      pages      1,000 screens with a page of results while calls are counted: how late both are
 #                      http       durable counts over HTTP against the UNIX socket; calls beside 1,000 slow HTTP clients
 #                      mixed      HTTP requests with half reads against counts alone, on a disk whose sync takes 5 ms
@@ -64,7 +69,8 @@
 #                      soak       10 minutes of calls; likewise
 #   --soak MINUTES   the soak besides, for so long
 #   --baseline DIR   the bin directory of another build, for the parts `asterisk`, `load`, `calls`, `http`, `mixed`,
-#                    `contention`, `log`, `replace`, `reports` and `state`. `asterisk` also needs its source tree, in DIR/../..
+#                    `contention`, `log`, `replace`, `reports`, `state` and `stays`. `asterisk` also needs its
+#                    source tree, in DIR/../..
 #   --lines N        length of the list in the parts `replace`, `lists`, `state` and `lifecycle`; events in `reports`
 #                    and `history`
 #   --no-build       use what is in the build folder (TALLY_BUILD, build/ unless set) as it is

@@ -1,4 +1,4 @@
-"""Benchmark for the bills of a stay and a month: their cost must grow only in proportion to the calls."""
+"""Benchmark for the bills of a stay and a month: their cost must grow only in proportion to calls and stays."""
 
 import collections
 import contextlib
@@ -6,19 +6,21 @@ import itertools
 import json
 import shutil
 import time
+from types import SimpleNamespace
 
 from figures import Report, Series
 from imports import run_tallyctl
 from processes import Failed
 from rivals import Measured, new_folder
 from support.api_client import Program
-from support.harness import free_port
+from support.harness import BIN, free_port
 from support.http_api import api_settings, request, token, wait_serving
 from support.shifted_clock import DAY, ShiftedClock
 
 BATCH = 20  # calls whose counts are outstanding together
 GUEST, GUEST_SHARE, PHONES = "201", 5, 500  # One phone makes a fifth of the calls, and others share the rest.
 PHONES_MAX = 50000  # in a bill of the HTTP API
+ROUTES = "national", "abroad", "mobile"
 # The counts of a call, as (quota, period, leg). Half of the calls are billed.
 KINDS = ((("minutes", "month", 1), ("minutes", "week", 1)),
          (("minutes", "month", 1), ("prepaid", "none", 1)),
@@ -26,12 +28,12 @@ KINDS = ((("minutes", "month", 1), ("minutes", "week", 1)),
          (("minutes", "month", 1),))
 
 
-def count(program: Program, requests: list[dict]) -> None:
+def send(program: Program, requests: list[dict]) -> None:
     for each in requests:
         program.begin(each)
     responses = [program.answer()[1] for _ in requests]
     if any("error" in response for response in responses):
-        raise Failed(f"cannot count a call: {responses}")
+        raise Failed(f"a request has failed: {responses}")
 
 
 def add_calls(node: Measured, clock: ShiftedClock, calls: int) -> None:
@@ -42,9 +44,26 @@ def add_calls(node: Measured, clock: ShiftedClock, calls: int) -> None:
             batch = first // BATCH
             phone = GUEST if batch % GUEST_SHARE == 0 else str(1000 + batch % PHONES)
             requests = [{"do": "count", "counter": name, "of": phone, "per": per, "id": f"{call}-{per}",
-                         "tag": f"{60 + call % 601}s id=179880000{leg}.{call}"}
+                         "tag": f"{60 + call % 601}s id=[{ROUTES[call % 3]}]179880000{leg}.{call}"}
                         for call in range(first, first + BATCH) for name, per, leg in KINDS[call % len(KINDS)]]
-            count(program, requests)
+            send(program, requests)
+
+
+def add_stays(node: Measured, port: int, count: int) -> None:
+    """Each guest pays, makes a prepaid and a billed call, and checks out. The stays follow each other at once."""
+    wait_serving(port)
+    with Program(f"{node.state}/ipc/control") as program:
+        for stay in range(count):
+            paid = request(port, "POST", "/v1/corrections/prepaid", secret="secret-of-desk", key=f"paid-{stay}",
+                           body={"of": GUEST, "per": "none", "by": -5, "reason": "paid", "force": True})
+            if paid.code != 200:
+                raise Failed(f"a payment is refused: {paid.text}")
+            counts = [{"do": "count", "counter": name, "of": GUEST, "per": per, "id": f"{stay}-{call}",
+                       "tag": f"{10 * call}s id=[{ROUTES[call]}]1798800000.{3 * stay + call}"}
+                      for name, per, call in (("minutes", "month", 1), ("prepaid", "none", 1), ("minutes", "month", 2))]
+            send(program, counts)
+            send(program, [{"do": "check-out", "phone": GUEST, "id": str(stay)}])
+            time.sleep(0.001)  # A count in the millisecond of a check-out belongs to the stay that has ended.
 
 
 def check(bill: dict, calls: int) -> None:
@@ -52,9 +71,10 @@ def check(bill: dict, calls: int) -> None:
         raise Failed(f"{calls} calls have the bill {bill}")
 
 
-def cpu_ms(node: Measured, calls: int, *command: str) -> float:
-    used = run_tallyctl(node, "--json", *command, keep=True)
-    check(json.loads(used["output"].splitlines()[-1]), calls)
+def cpu_ms(node: Measured, calls: int, *command: str, programs: str = BIN) -> float:
+    used = run_tallyctl(SimpleNamespace(programs=programs, state=node.state), "--json", *command, keep=True)
+    rows = [row for row in map(json.loads, used["output"].splitlines()) if row.get("type") != "total"]
+    check({member: sum(row[member] for row in rows) for member in ("minutes", "to_bill")}, calls)
     return used["CPU time"] * 1000
 
 
@@ -71,8 +91,8 @@ def http_seconds(port: int, calls: int) -> float:
 def refusal_seconds(node: Measured, port: int) -> float:
     with Program(f"{node.state}/ipc/control") as program:
         for first in range(0, PHONES_MAX, 2 * BATCH):
-            count(program, [{"do": "count", "counter": "minutes", "of": f"room-{phone}", "per": "month", "id": "1"}
-                            for phone in range(first, first + 2 * BATCH)])
+            send(program, [{"do": "count", "counter": "minutes", "of": f"room-{phone}", "per": "month", "id": "1"}
+                           for phone in range(first, first + 2 * BATCH)])
     started = time.monotonic()
     response = request(port, "GET", "/v1/bill", secret="secret-of-desk")
     if response.code != 503 or "tallyctl bill" not in response.text:
@@ -80,7 +100,27 @@ def refusal_seconds(node: Measured, port: int) -> float:
     return time.monotonic() - started
 
 
-def stays(report: Report, settings) -> None:
+def many_stays(report: Report, settings) -> None:
+    report.say("the bills of many stays")
+    count, commands = 9000 if settings.full else 300, (("bill",), ("stays", GUEST))
+    nodes, cpu = [], collections.defaultdict(Series)
+    rights = token("desk", read="*", write="*", correct="*")
+    with contextlib.ExitStack() as stack:
+        for size in count // 10, count:
+            port = free_port()
+            node = Measured(new_folder(f"stays-{size}"), scripts=api_settings(port, rights))
+            nodes.append((node, size))
+            stack.callback(shutil.rmtree, node.folder)
+            stack.callback(node.close)
+            add_stays(node.start(), port, size)
+        for _, command, (node, size) in itertools.product(range(settings.rounds), commands, nodes):
+            cpu[command, size].add(cpu_ms(node, 2 * size, *command))
+    for command in commands:
+        report.row("stays", f"tallyctl {command[0]} of {count:,} stays: CPU time", cpu[command, count],
+                   cpu[command, count // 10], f"{count // 10:,} stays:", "15 or less", "ms")
+
+
+def many_calls(report: Report, settings) -> None:
     report.say("the bills of a stay and a month")
     calls = 200000 if settings.full else 2000
     bills = ("a stay", GUEST_SHARE, ("stays", GUEST)), ("a month", 1, ("bill",))
@@ -98,6 +138,8 @@ def stays(report: Report, settings) -> None:
         for _ in range(settings.rounds):
             for (what, share, command), (node, _clock, size) in itertools.product(bills, nodes):
                 cpu[what, size].add(cpu_ms(node, size // share, *command))
+            if settings.baseline:
+                cpu["baseline"].add(cpu_ms(long, calls, "bill", programs=settings.baseline))
         wait_serving(port)
         waits.add(http_seconds(port, calls))
         if settings.full:
@@ -105,6 +147,14 @@ def stays(report: Report, settings) -> None:
     for what, share, _command in bills:
         report.row("stays", f"the bill of {what} with {calls // share:,} calls: CPU time", cpu[what, calls],
                    cpu[what, calls // 10], f"{calls // share // 10:,} calls:", "12 or less", "ms")
+    if settings.baseline:
+        report.row("stays", f"the bill of a month with {calls:,} calls: CPU time against another build",
+                   cpu["a month", calls], cpu["baseline"], "other build", "1.15 of version 0.9.0 or less", "ms")
     report.row("stays", f"the bill of a month with {calls:,} calls: wait for the HTTP API", waits, unit="s")
     if settings.full:
         report.row("stays", f"the bill of over {PHONES_MAX:,} phones: wait for the refusal", refusals, unit="s")
+
+
+def stays(report: Report, settings) -> None:
+    many_calls(report, settings)
+    many_stays(report, settings)
