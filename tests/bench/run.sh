@@ -43,14 +43,9 @@
 #                                 more; the memory of calls that hold one
 #                      quotas     one hot key against many: CPU time and memory; listing ten times the keys;
 #                                 rolling counts against fixed ones, and a restart with ten times as many
-<<<<<<< Updated upstream
 #                      phones     a page of the list of 2,000 phones against 200: CPU time; sorting and filtering them
 #                                 in the console
-#                      stays      the bill of a stay with ten times the calls: CPU time
-=======
-#                      phones     a page of the list of 2,000 phones against 200: CPU time
 #                      stays      bills and stays with ten times the calls, and with ten times the check-outs: CPU time
->>>>>>> Stashed changes
 #                      pages      1,000 screens with a page of results while calls are counted: how late both are
 #                      http       durable counts over HTTP against the UNIX socket; calls beside 1,000 slow HTTP clients
 #                      mixed      HTTP requests with half reads against counts alone, on a disk whose sync takes 5 ms
