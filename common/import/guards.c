@@ -45,6 +45,9 @@ static bool check_content(struct importer *im)
     if (!is_empty || im->findings.refused > 0 ||
         (rows->format == NOTES_FILE_EXPORT && rows->columns.rows == 0))
         return true;
+    if (rows->format == NOTES_FILE_LIST && import_is_of_labels(&im->options))
+        return import_refuse(&im->refusal,
+                             "no row of the file has both a phone and a label");
     return import_refuse(&im->refusal, "the file has no note%s%s",
                          name != NULL ? " named " : "s", name != NULL ? name : "");
 }

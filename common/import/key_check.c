@@ -302,6 +302,14 @@ static bool is_about_spelling(enum finding_kind kind)
            kind == FINDING_DECIMAL;
 }
 
+/* A key such as 201.0 matches no phone either, so only an explicit option confirms it. */
+static bool is_confirmed(const struct import_options *options, enum finding_kind kind)
+{
+    return import_keys_are(options, "as-is") && is_about_spelling(kind) &&
+           (options->keys != NULL ||
+            (kind != FINDING_SEPARATOR && kind != FINDING_DECIMAL));
+}
+
 static void ask(const struct key_check *check, const struct notes_file *file,
                 enum finding_kind kind, const struct findings *findings,
                 struct import_refusal *refusal)
@@ -439,7 +447,7 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
 
         check->is_doubtful |= verdict >= DOUBT;
         if (verdict == NORMAL || (verdict == DOUBT && is_update) ||
-            (as_is && is_about_spelling(kind))) {
+            is_confirmed(options, kind)) {
             found[kind].count = 0;
         } else if (verdict == DOUBT && check->question.option == NULL) {
             ask(check, file, kind, findings, &check->question);

@@ -55,13 +55,42 @@ class Labels(FrontDesk):
         self.assertEqual(self.stored(), {})
         self.assert_described()
 
-    def test_a_file_of_extensions_and_names_is_imported_as_the_manual_says(self):
-        rooms = {"201": "Room 201", "202": "Room 202", "0203": "Suite", "b-201": "Branch", "Lobby": "Front desk"}
+    def load(self, text, *options):
         path = Path(self.folder, "rooms.csv")
-        path.write_text("Phone,Label\n" + "".join(f"{phone},{text}\n" for phone, text in rooms.items()), "ascii")
-        done = self.server.ctl(*f"notes phone-labels --import {path} --key-column 1 --keys as-is --yes".split())
-        listed = parse_csv(self.output("phones --labels --format csv"))[1:]
-        self.assertEqual(({row[0]: row[-1] for row in listed}, done.stderr), (rooms, ""))
+        path.write_text(text, "ascii")
+        return self.server.ctl("notes", "phone-labels", "--import", str(path), "--yes", *options, check=False)
+
+    def test_an_import_keeps_every_name_that_a_phone_can_have(self):
+        for rooms in ({"201": "Room 201", "202": "Room 202", "0203": "Suite", "b-201": "Branch", "Lobby": "Front desk"},
+                      {"b-301": "Room 301", "b-302": "Room 302"}, {"401": "Sales", "402": "Stock"}):
+            done = self.load("Phone,Label\n" + "".join(f"{phone},{text}\n" for phone, text in rooms.items()))
+            listed = {row[0]: row[-1] for row in parse_csv(self.output("phones --labels --format csv"))[1:]}
+            self.assertEqual((listed | rooms, done.stderr), (listed, ""))
+            self.assertNotIn("--prefixes", done.stdout)
+
+    def test_an_import_makes_no_phone_of_a_heading_or_a_total_and_warns_about_decimals(self):
+        done = self.load("Phone;Label\nFirst floor;\n101;Sales\n102;Stock\n103.0;Post\n104;Yard\nTotal;4\n")
+        self.assertEqual(list(self.stored()), ["101", "102", "103.0", "104"])
+        self.assertIn("remove the decimal places", done.stderr)
+
+    def test_an_import_invents_no_label_for_an_empty_cell(self):
+        self.label("202", "Suite")
+        rooms = "Phone,Label\n201,Sales\n202,\n203\n"
+        done = self.load(rooms)
+        self.assertEqual((done.returncode, self.stored()), (0, {"201": "Sales", "202": "Suite"}))
+        self.assertIn("line 3 is skipped: it has no label", done.stdout)
+        self.assertEqual(self.load("Phone,Label\n201,Sales\n204,#N/A\n").returncode, 1)
+        self.assertIn("no row of the file has both a phone and a label", self.load("201\n202\n", "--replace").stderr)
+        self.load(rooms, "--replace", "--max-delete", "1")
+        self.assertEqual(self.stored(), {"201": "Sales"})
+
+    def test_an_import_finds_the_phones_by_their_title(self):
+        for number, (titles, row) in enumerate((("Room,Phone", "Room {0},{0}"), ("Name,Extension", "Room {0},{0}"),
+                                                ("Phone,Room number", "{0},Room {0}"),
+                                                ("Mobile,Name,Ext", "0171 5550{0},Room {0},{0}")), 1):
+            phones = f"{number}01", f"{number}02"
+            self.load("\n".join([titles, *map(row.format, phones), ""]))
+            self.assertEqual([self.stored().get(phone) for phone in phones], [f"Room {phone}" for phone in phones])
 
     def test_invalid_arguments_change_nothing(self):
         for words, cause in ((("201", "--label", "x" * 256), "--label: expected text of at most 255 bytes"),
