@@ -38,6 +38,7 @@ exten => _637X.,1,Set(IS_READY=${IMPORT(${BLINDTRANSFER},HAS_LEFT)})
  same => n,Wait(0.2)
  same => n,GotoIf(0${IS_READY}?:1)
  same => n,Dial(Local/${EXTEN:3}@from-internal/n)
+exten => _638X.,1,Dial(Local/633${EXTEN:3}@from-internal/n)
 """
 EMERGENCY_ROUTES = """exten => _66X.,1,Set(__TALLY_EMERGENCY=1)
  same => n,Goto(routes,${EXTEN:2},1)
@@ -51,9 +52,12 @@ exten => _4X.,1,Page(Local/${EXTEN:1}@relay/n,d)
 exten => _5X.,1,Gosub(tally-outbound,s,1(trunk1=5))
  same => n,Dial(Local/${EXTEN:1}@from-internal/n)
 exten => _6X.,1,Page(Local/3102@from-internal/n,d)
+exten => _7X.,1,Page(Local/+${EXTEN:1}@international/n,d)
 [tally-emergency]
 exten => _1X.,1,Dial(Local/${EXTEN:1}@from-internal/n)
 exten => _2X.,1,Dial(PJSIP/${EXTEN:1}@trunk1)
+[international]
+exten => _+X.,1,Goto(from-internal,${EXTEN:1},1)
 [relay]
 exten => _X.,1,Dial(Local/${EXTEN}@from-internal/n)
 """
@@ -102,6 +106,7 @@ class Paths(ChannelsTest):
         self.rules()
         self.assertPayers({"109 calls 661N": FREE, "trunk1 redirects_once, 109 calls 662N": FREE,
                            "109 calls 663N": FREE, "109 calls 664N": FREE, "109 calls 665N": FREE,
+                           "109 calls 667N": FREE,
                            "109 calls 3101, 101 answers, 109 transfers 673N": FREE})
 
     def test_emergency_call_connects_after_the_guards_global_was_cleared(self):
@@ -117,6 +122,10 @@ class Paths(ChannelsTest):
         self.rules()
         self.assertPayers({f"101 calls 3{phone}, {phone} answers, {phone} transfers {prefix}N": payer
                            for prefix in (631, 632, 633, 635) for phone, payer in (("102", "102"), ("109", REFUSED))})
+
+    def test_follow_me_whose_number_answers_first_keeps_its_callers_lock_and_bill(self):
+        self.rules()
+        self.assertPayers({"101 calls 3109, 109 answers, 101 transfers 633680N": REFUSED, "102 calls 638680N": "102"})
 
     def test_caller_of_a_queue_pays_for_its_transfer_of_the_agent(self):
         self.rules()
