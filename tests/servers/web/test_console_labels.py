@@ -109,6 +109,16 @@ class Labels(HotelConsoleTest):
             ["b-1001", "30", "0", "30", "so far", "30", "0", "0", HOSTILE],
             ["b-201", "11", "0", "11", "so far", "0", "4", "7", "'=Sales"]])
 
+    def test_a_printed_bill_has_the_columns_of_all_routes(self):
+        for route in "abroad", "international-zo", "local", "longdistance", "mobile", "national", "premium", "tollfree":
+            self.count_call(2, route)
+        self.put(LABELS, "Reception and night porter", of="302")
+        self.visit("bill?month=2027-03", (718, 1000))  # This is the printable width of A4.
+        self.wait_text("#bill", "tollfree")
+        self.window.devtools("Emulation.setEmulatedMedia", media="print")
+        self.addCleanup(self.window.devtools, "Emulation.setEmulatedMedia", media="")
+        self.check_layout("printed-bill")
+
     def test_the_total_and_the_download_cover_the_matches_that_are_not_shown_yet(self):
         rooms = [f"b-{room}" for room in range(105)]
         for phone in *rooms, "302":
