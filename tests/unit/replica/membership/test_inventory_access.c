@@ -1,5 +1,6 @@
-/* Tests of who may read the inviting node's inventory. */
+/* Tests of who may read the inviting node's inventory and current prefixes. */
 #include <criterion/criterion.h>
+#include <endian.h>
 #include <sodium.h>
 #include <string.h>
 
@@ -7,6 +8,7 @@
 
 enum { CREATED_S = 1000000 };
 static const char NAMES[] = "{\"phone\":{\"201\":true}}";
+static const char PREFIXES[] = "{\"prefix\":{\"b-\":true}}";
 
 struct client {
     struct link *link;
@@ -18,6 +20,13 @@ static size_t read_names(uint64_t offset, void *bytes, size_t size)
     cr_assert(offset == 0 && size >= sizeof NAMES);
     memcpy(bytes, NAMES, sizeof NAMES);
     return sizeof NAMES;
+}
+
+static size_t read_prefixes(void *arg, void *bytes, size_t size)
+{
+    cr_assert(arg == PREFIXES && size >= sizeof PREFIXES);
+    memcpy(bytes, PREFIXES, sizeof PREFIXES);
+    return sizeof PREFIXES;
 }
 
 static void on_response(void *arg, const uint8_t *bytes, size_t len)
@@ -43,15 +52,17 @@ static struct key_pair key_of(uint8_t seed)
 }
 
 /* The node also has another invitation, which is open. */
-static size_t bytes_served(struct invitation stored, uint8_t client_seed)
+static size_t bytes_served(struct invitation stored, uint8_t client_seed, uint64_t at)
 {
     static struct membership m;
     const struct key_pair node = key_of(1), client = key_of(client_seed);
     struct non_members nm = {.membership = &m,
                              .crypto = &crypto_real,
                              .key = &node,
-                             .read_inventory = read_names};
-    const uint64_t offset = 0;
+                             .read_inventory = read_names,
+                             .read_prefixes = read_prefixes,
+                             .arg = (void *)PREFIXES};
+    const uint64_t offset = htole64(at);
     struct client c = {link_new(&crypto_real, &client, &node.public, &(struct id){{1}},
                                 &(struct id){{2}}),
                        0};
@@ -84,22 +95,26 @@ static size_t bytes_served(struct invitation stored, uint8_t client_seed)
     return c.received;
 }
 
+static void expect_only_open_tokens(uint64_t at, size_t size)
+{
+    const struct invitation open = {.created_s = CREATED_S},
+                            expired = {.created_s =
+                                           CREATED_S - INVITATION_LIFETIME_S - 1},
+                            used = {.created_s = CREATED_S,
+                                    .used_s = CREATED_S,
+                                    .invitee.key = key_of(4).public};
+
+    cr_expect_eq(bytes_served(open, 2, at), size);
+    cr_expect_eq(bytes_served(open, 9, at), 0, "an unknown token");
+    cr_expect_eq(bytes_served(expired, 2, at), 0, "an expired token");
+    cr_expect_eq(bytes_served((struct invitation){.created_s = 0}, 2, at), 0,
+                 "a revoked token");
+    cr_expect_eq(bytes_served(used, 2, at), 0, "the token of a machine that has joined");
+}
+
 Test(inventory_access, only_a_token_that_can_still_admit_a_machine_gets_the_names)
 {
-    const struct invitation open = {.created_s = CREATED_S};
-
     cr_assert_geq(sodium_init(), 0);
-    cr_expect_eq(bytes_served(open, 2), sizeof NAMES);
-    cr_expect_eq(bytes_served(open, 9), 0, "an unknown token");
-    cr_expect_eq(
-        bytes_served(
-            (struct invitation){.created_s = CREATED_S - INVITATION_LIFETIME_S - 1}, 2),
-        0, "an expired token");
-    cr_expect_eq(bytes_served((struct invitation){.created_s = 0}, 2), 0,
-                 "a revoked token");
-    cr_expect_eq(bytes_served((struct invitation){.created_s = CREATED_S,
-                                                  .used_s = CREATED_S,
-                                                  .invitee.key = key_of(4).public},
-                              2),
-                 0, "the token of a machine that has joined");
+    expect_only_open_tokens(0, sizeof NAMES);
+    expect_only_open_tokens(JOIN_OFFSET_PREFIXES, sizeof PREFIXES);
 }
