@@ -29,6 +29,19 @@ bool site_prefix_valid(const char *prefix)
     return site_prefix_parse((struct slice){prefix, strlen(prefix)}, copy);
 }
 
+bool site_prefix_of_name(struct slice name, char prefix[SITE_PREFIX_SIZE])
+{
+    char head[SITE_PREFIX_SIZE];
+    size_t len = 0;
+
+    while (len < name.len && len < sizeof head && (len == 0 || head[len - 1] != '-')) {
+        const char c = name.at[len];
+
+        head[len++] = (char)(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
+    }
+    return site_prefix_parse((struct slice){head, len}, prefix);
+}
+
 struct slice site_prefix_strip(struct slice prefix, struct slice name)
 {
     if (prefix.len == 0 || name.len < prefix.len ||

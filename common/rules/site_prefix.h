@@ -19,6 +19,9 @@ bool site_prefix_valid(const char *prefix);
 /* Copies a valid prefix. Otherwise it sets `prefix` to "", and returns false. */
 bool site_prefix_parse(struct slice text, char prefix[SITE_PREFIX_SIZE]);
 
+/* Gets the valid prefix with which a name begins, in any case. Otherwise it sets `prefix` to "", and
+ * returns false. That does not show that any PBX has this prefix. */
+bool site_prefix_of_name(struct slice name, char prefix[SITE_PREFIX_SIZE]);
 /* Returns the name without the prefix, or the whole name if it lacks the prefix. */
 struct slice site_prefix_strip(struct slice prefix, struct slice name);
 

@@ -199,7 +199,7 @@ class OnAsterisk(Shared, RulesTest):
         self.office.wait_idle()
         self.assertEqual([self.node_.ctl("get", "prepaid", "--of", phone).stdout for phone in ("101", "b-101")],
                          ["-9\n", "-59\n"])
-        self.assertEqual((to_bill("104"), to_bill("b-104")), ([0, 1], [1]))
+        self.assertEqual((to_bill("104"), to_bill("b-104")), ([0, 1], [1, 0]))
         self.assertEqual(json.loads(self.node_.ctl("--json", "phones", "--locked").stdout)["phone"], "b-102")
 
     def test_own_meters_and_requests_get_the_key(self):

@@ -1,6 +1,7 @@
 /* tests/fuzz/fuzz_merged_logs.c: Fuzzes the parsers of carried events, of the notes about
  * unmerged usage, and of a former log's marker. What they accept must survive being written and
- * parsed again. The input is also compared as the inventory of an inviting node. */
+ * parsed again. The input is also compared as the inventory of an inviting node, and as its list of
+ * current prefixes. */
 #include <assert.h>
 #include <string.h>
 
@@ -57,6 +58,8 @@ static void compare_inventory(const char *bytes, size_t len)
 {
     json_t *cluster = json_loadb(bytes, len, 0, NULL), *own;
     struct site_phones phones = {.country = 49};
+    struct used_prefixes used = {0};
+    char free_prefix[SITE_PREFIX_SIZE];
     size_t shared = 0;
 
     if (cluster == NULL)
@@ -64,10 +67,14 @@ static void compare_inventory(const char *bytes, size_t len)
     own = json_pack("{s:{s:b}, s:{s:i, s:[i, i], s:i}}", "limit", "trunk1", 1, "settings",
                     "country", 49, "utc_offsets", 60, 120, "keep_ms", 3600000);
     (void)site_phones_add(&phones, phone_text("201"));
-    (void)comparison_print(&(struct comparison){own, cluster, &phones, "b-", "b-"},
+    (void)used_prefixes_add_lists(&used, cluster, cluster);
+    (void)comparison_print(&(struct comparison){own, cluster, &phones, &used, "b-", "b-"},
                            &shared);
     assert(shared == 0 || json_object_size(json_object_get(cluster, "phone")) > 0);
-    (void)comparison_uses_prefix(cluster, "b-");
+    used_prefixes_find_free(&used, &phones, free_prefix);
+    assert(site_prefix_valid(free_prefix) &&
+           json_object_get(json_object_get(cluster, "prefix"), free_prefix) == NULL);
+    used_prefixes_clear(&used);
     site_phones_clear(&phones);
     json_decref(own);
     json_decref(cluster);

@@ -2,10 +2,11 @@
 
 import json
 import re
+import shlex
 import subprocess
 from pathlib import Path
 
-from support.harness import BIN, call, eventually
+from support.harness import BIN, ROOT, call, eventually
 from support.phones import dial_out
 from support.timed_nodes import TimedNode, TimedTest
 
@@ -26,6 +27,18 @@ def bill(node: TimedNode, *options: str) -> tuple[int, int]:
     """Returns the minutes of a report, and its exit code."""
     done = node.ctl("--json", "report", "minutes", "--by", "month", *options, check=False)
     return sum(json.loads(line)["amount"] for line in done.stdout.splitlines()), done.returncode
+
+
+def totals(node: TimedNode, quota: str) -> dict[str, int]:
+    return {row["of"]: row["total"] for row in rows(node, f"quotas {quota}") if row["total"]}
+
+
+def manual_steps(heading: str) -> list[list[list[str]]]:
+    """Returns the arguments of the tallyctl commands in each numbered step under a heading of cluster.md."""
+    manual = Path(ROOT, "deploy", "docs", "cluster.md").read_text(encoding="utf-8")
+    section = manual.partition(f"### {heading}\n")[2].partition("\n#")[0]
+    return [list(map(shlex.split, re.findall(r"(?m)^ +tallyctl (.*)", step)))
+            for step in re.split(r"(?m)^\d\. ", section)[1:]]
 
 
 def credit(node: TimedNode) -> int:

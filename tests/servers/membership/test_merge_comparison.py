@@ -43,7 +43,7 @@ class Comparison(MergeTest):
             for text in ("none on this machine; none, a- in the cluster", "country is 49 on this machine; 44 on office",
                          "UTC+00:00 on this machine; UTC+01:00 on office", "keep-time is 31d on this machine; 90d on"):
                 self.assertIn(text, said)
-            self.assertNotIn("keep-size", said)
+            self.assertNotRegex(said, "keep-size|since the invitation")
 
     def test_a_refusal_changes_nothing_and_prints_commands_that_work(self):
         office, branch, names = self.sites_with_common_names()
@@ -120,13 +120,12 @@ class Comparison(MergeTest):
             self.assertNotIn("\nused ", Path(later.file("invitations")).read_text(encoding="ascii"))
             self.assertNotIn("node.key.next", os.listdir(node.state))
 
-    def test_a_name_that_only_looks_prefixed_gets_a_way_on(self):
+    def test_a_name_that_only_looks_prefixed_causes_a_warning(self):
         office, branch = self.site("office"), self.site("branch")
         dial(office, "301")
         for phone in "201", "mobile-201":
             branch.use("minutes", phone, 1)
-        self.assertIn("is not set, add --force", self.join(branch, office, "--merge", code=1))
-        self.join(branch, office, "--merge", "--force")
+        self.assertRegex(self.join(branch, office, "--merge"), "none on this machine.*warning: the name mobile-201")
         self.assertEqual(bill(branch, "--of", "mobile-201"), (1, 0))
 
     def test_many_names_arrive_in_several_messages(self):
@@ -187,3 +186,14 @@ class Inventory(MergeTest):
         said = self.join(branch, office, "--merge", code=1)
         self.assertEqual((shared(said), "log is damaged" in said), ({"phone 201", "limit trunk1"}, True))
         self.assertEqual(rows(office, "notes barred"), [])
+
+    def test_an_incomplete_one_does_not_claim_that_no_name_is_shared(self):
+        office, branch = self.sites()
+        call(office, "limit", ["trunk1=4"])
+        call(branch, "limit", ["trunk1=4"])
+        self.clock.elapse(2 * DAY)
+        retire_log(office)
+        damage(min(Path(office.file("log")).glob("*.old")))
+        said = self.join(branch, office, code=1)
+        self.assertRegex(said, "comparison is incomplete.*100000 names.*3 seconds.*other names never are")
+        self.assertEqual((shared(said), "no name in common" in said), (set(), False))

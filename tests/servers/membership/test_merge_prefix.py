@@ -1,6 +1,7 @@
 """Tests of `tallyctl cluster join --merge --prefix`, and of the archived calls that a merge carries."""
 
 import os
+import re
 import signal
 from pathlib import Path
 
@@ -9,7 +10,7 @@ import pytest
 from support.guards import GuardedCall
 from support.harness import call, eventually, run
 from support.merging_sites import (MergeTest, bill, dial, next_fatal_batch, progress_of, retire_log, rows,
-                                   start_doomed_merge)
+                                   start_doomed_merge, totals)
 from support.phones import lock, locked
 from support.releases import WITH_MERGES, programs_of
 from support.shifted_clock import DAY
@@ -20,10 +21,6 @@ PREFIX = "--merge", "--prefix", "b-"
 
 def pay(node, phone, amount, payment):
     node.ctl(*f"add prepaid -{amount} --of {phone} --per none --id {payment} --reason paid".split())
-
-
-def totals(node, quota):
-    return {row["of"]: row["total"] for row in rows(node, f"quotas {quota}") if row["total"]}
 
 
 def stays(node, phone):
@@ -153,6 +150,54 @@ class Renaming(InterruptedTest):
         self.assertEqual((totals(branch, "talk"), totals(branch, "faxes")),
                          ({"202": 9, "b-201": 11, "b-202": 2, "b-203": 10, "b-204": 10, "office": 3}, {"301": 4}))
 
+    def test_the_comparison_names_each_key_that_a_renamed_quota_keeps(self):
+        office, branch = self.site("office"), self.site("branch")
+        accounts = [f"account-with-a-long-name-{i}" for i in range(30)]
+        dial(branch, "203")
+        branch.use("faxes", "207", 1)
+        self.clock.elapse(70 * DAY)  # Only the log still has 207.
+        for key in "203", "206", "no-phone", *accounts:
+            branch.use("faxes", key, 90)
+        branch.use("cards", "1234", 1)
+        dial(branch, "203", site="b-")
+        said = self.join(branch, office, "--prefix", "b-", code=1)
+        kept = re.findall(r"in the quota (\w+), these keys keep their names: (.*?) tallyctl:", said)
+        self.assertCountEqual([(quota, key) for quota, keys in kept for key in keys.split(", ")],
+                              [("faxes", key) for key in ("206", "207", *accounts)])
+        self.assertIn("make a test call with the prefix that counts in their quota", said)
+        branch.use("faxes", "b-203", 1)
+        self.assertNotIn("in the quota faxes", self.join(branch, office, *PREFIX))
+        self.assertEqual(totals(branch, "faxes"),
+                         {"b-203": 91, "b-206": 90, "no-phone": 90} | dict.fromkeys(accounts, 90))
+
+    def test_a_name_with_the_prefix_of_another_site_is_not_prefixed_again(self):
+        group, head, branch = map(self.site, ("group", "head", "branch"))
+        for node in group, head, branch:
+            dial(node, "201")
+        dial(head, "b-wing")  # The head office's own name for a phone.
+        branch.ctl("lock", "202", "--force")
+        label(branch, {"202": "Locked", "203": "Vacant"})
+        label(head, {"203": "Head", "B-204": "Capital", "x-ray": "No site"})
+        dial(branch, "201", site="c-")
+        self.join(branch, head, "--merge", "--prefix", "c-")
+        dial(branch, "201", site="b-")
+        wait_in_sync(head, branch)
+        dial(head, "201", site="h-")
+        self.join(head, group, "--merge", "--prefix", "h-")
+        wait_in_sync(group, head)
+        self.assertEqual([dial(group, "202", site=site) for site in ("c-", "h-")], ["locked", "allowed"])
+        self.assertEqual(labels(group), {"c-202": "Locked", "c-203": "Vacant", "h-203": "Head", "B-204": "Capital",
+                                         "h-x-ray": "No site"})
+        self.assertIn("h-b-wing", totals(group, "minutes"))
+
+    def test_with_a_prefix_the_comparison_omits_what_add_and_drop_lose(self):
+        office, branch = self.sites()
+        dial(branch, "401", site="b-")
+        plain, prefixed = (self.join(branch, office, *options, code=1) for options in ((), ("--prefix", "b-")))
+        for text in "--add", "--drop", "without --merge":
+            self.assertEqual((text in plain, text in prefixed), (True, False), text)
+        self.assertIn("That cannot be undone", prefixed)
+
     def test_a_payment_that_the_log_no_longer_has_suppresses_none_at_the_other_site(self):
         office, branch = self.site("office"), self.site("branch", "[log]\nkeep-size = 0\n")
         pay(branch, "205", 50, "payment-1")
@@ -226,10 +271,18 @@ class Refusals(MergeTest):
         self.assertRefused(branch, office, "phone b-401.*called under another prefix.*--force --prefix c-",
                            ["--merge", "--prefix", "c-"])
 
-    def test_a_site_without_the_rules_needs_the_prefix_that_its_calls_have(self):
+    def test_a_site_without_the_rules_is_warned_of_the_prefix_that_its_names_suggest(self):
         office, branch = self.site("office"), self.site("branch")
         for phone in "401", "b-401":
             branch.use("minutes", phone, 1)
+        self.assertRefused(branch, office, "counted for b-401, without the prefix", ["--merge", "--prefix", "c-"])
+        self.assertIn("warning: the name b-401 suggests", self.join(branch, office, "--merge"))
+        self.assertEqual(totals(branch, "minutes"), {"401": 1, "b-401": 1})
+
+    def test_a_name_is_matched_against_a_prefix_that_the_rules_have_stored(self):
+        office, branch = self.sites()
+        dial(branch, "402", site="b-")
+        branch.use("minutes", "b-401", 1)
         self.assertRefused(branch, office, "TALLY_SITE=b-, but earlier phones such as 401 lack", ["--merge"])
 
     def test_a_shared_credit_that_both_sites_use_is_no_shared_phone(self):

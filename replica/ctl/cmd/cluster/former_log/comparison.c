@@ -5,6 +5,7 @@
 
 #include "common/conf/value.h"
 #include "common/request/key.h"
+#include "replica/ctl/cmd/cluster/former_log/inventory.h"
 #include "replica/ctl/cmd/cluster/former_log/item_line.h"
 #include "replica/health/differing_settings.h"
 #include "replica/output/json_get.h"
@@ -96,27 +97,28 @@ static size_t compare_names(const struct comparison *c, const char *kind,
 
 /* ---- prefixes ---- */
 
-bool comparison_uses_prefix(const json_t *cluster, const char *prefix)
-{
-    for (const char *name = NULL; (name = next_name(cluster, "phone", name)) != NULL;) {
-        if (slice_starts_with((struct slice){name, strlen(name)}, prefix))
-            return true;
-    }
-    return has_name(cluster, "prefix", prefix);
-}
-
-static void print_prefixes(const struct comparison *c)
+static void print_prefixes(const struct comparison *c, const char *inviter)
 {
     struct item_line line = {0};
+    const char *prefix;
+    json_t *is_of_pbx;
 
-    for (const char *name = NULL;
-         (name = next_name(c->cluster, "prefix", name)) != NULL;) {
-        if (*name == '\0' || site_prefix_valid(name))
-            item_line_add(&line, "%s", *name != '\0' ? name : "none");
+    json_object_foreach(c->used->set, prefix, is_of_pbx)
+    {
+        if (json_is_true(is_of_pbx))
+            item_line_add(&line, "%s", *prefix != '\0' ? prefix : "none");
     }
-    ctl_complain("prefixes of phones (TALLY_SITE): %s on this machine; %s in the cluster",
-                 *c->site != '\0' ? c->site : "none",
-                 *line.text != '\0' ? line.text : "none");
+    if (*line.text == '\0')
+        item_line_add(&line, "%s", c->used->is_partial ? "unknown" : "none");
+    ctl_complain(
+        "prefixes of phones (TALLY_SITE): %s on this machine; %s%s in the cluster",
+        *c->site != '\0' ? c->site : "none", line.text,
+        line.omitted > 0 ? " and others" : "");
+    if (c->used->is_partial)
+        ctl_complain(
+            "warning: %s has too many phones to list all current prefixes. Check with tallyctl "
+            "phones there that no site has taken this one since the invitation",
+            inviter);
 }
 
 /* ---- settings ---- */
@@ -181,6 +183,7 @@ bool comparison_print(const struct comparison *c, size_t *shared_phones)
                                            {"list", "switch"},
                                            {"switch", "list"}};
     const char *inviter = json_get_text(c->cluster, "node", "");
+    const bool is_partial = json_get_true(c->cluster, "partial");
     char when[CTL_TIME_SIZE];
     size_t others = 0;
 
@@ -198,14 +201,20 @@ bool comparison_print(const struct comparison *c, size_t *shared_phones)
         ctl_complain(
             "in a cluster, each name means one thing at all sites: a limit then counts the "
             "calls of both, and a switch applies to both");
-    else if (*shared_phones == 0)
+    else if (*shared_phones == 0 && !is_partial && !c->used->has_new)
         ctl_complain("the two sides have no name in common");
-    if (json_get_true(c->cluster, "partial"))
+    if (is_partial)
         ctl_complain(
-            "warning: %s has too many names or too much history to list all, or part of its "
-            "log is damaged. The remaining phones are compared after the join",
-            inviter);
-    print_prefixes(c);
+            "warning: this comparison is incomplete, because %s has more than %d names of one "
+            "kind, needs more than %d seconds to read its log, or part of its log is damaged. "
+            "The remaining phones are compared after the join, but other names never are, so "
+            "compare the two sides' limits, counters, quotas, lists and switches by hand",
+            inviter, INVENTORY_NAMES_MAX, INVENTORY_LOG_BUDGET_MS / 1000);
+    if (c->used->has_new)
+        ctl_complain(
+            "warning: a site has taken a prefix since the invitation, so this comparison may "
+            "lack its names. To compare those too, use a new join token");
+    print_prefixes(c, inviter);
     compare_settings(c, inviter);
     return true;
 }

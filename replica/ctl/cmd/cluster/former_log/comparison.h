@@ -2,19 +2,18 @@
  * join. The arguments are inventories (inventory.h), of which the cluster's may hold anything. */
 #ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_COMPARISON_H
 #define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_COMPARISON_H
-#include "replica/ctl/cmd/cluster/former_log/site_phones.h"
+#include "replica/ctl/cmd/cluster/former_log/used_prefixes.h"
 
 struct comparison {
     const json_t *own, *cluster;
     const struct site_phones *phones; /* of the machine */
-    const char *prefix;               /* of the merge, or "" */
-    const char *site;                 /* TALLY_SITE at the machine's last call, or "" */
+    const struct used_prefixes *used;
+    const char *prefix; /* of the merge, or "" */
+    const char *site;   /* TALLY_SITE at the machine's last call, or "" */
 };
 
 /* Prints the shared names, both sides' prefixes, and the settings that differ. Stores the number of
  * shared phones, and returns false after an error. */
 bool comparison_print(const struct comparison *c, size_t *shared_phones);
-/* Returns true if a PBX of the cluster has this prefix, or one of its phones begins with it. */
-bool comparison_uses_prefix(const json_t *cluster, const char *prefix);
 
 #endif

@@ -8,8 +8,15 @@
 #include "replica/ctl/cmd/cluster/former_log/former_log.h"
 #include "replica/ctl/cmd/cluster/former_log/site_phones.h"
 
-enum { INVENTORY_MAX = 16 << 20 }; /* bytes */
+/* These bound the inventory of an inviting node. */
+enum {
+    INVENTORY_MAX = 16 << 20,     /* bytes */
+    INVENTORY_NAMES_MAX = 100000, /* of one kind */
+    INVENTORY_LOG_BUDGET_MS = 3000,
+};
 
+/* Adds the phones of a node's state. */
+bool inventory_read_phones(struct ctl *ctl, struct site_phones *phones);
 /* Adds the phones of a former log's state and events. */
 bool inventory_read_former_phones(struct former_log *log, struct site_phones *phones);
 

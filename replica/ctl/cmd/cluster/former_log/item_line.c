@@ -23,6 +23,15 @@ void item_line_add(struct item_line *line, const char *format, ...)
     }
 }
 
+void item_line_add_wrapped(struct item_line *line, const char *label, const char *item)
+{
+    if (strlen(line->text) + strlen(", ") + strlen(item) > ITEM_LINE_MAX) {
+        item_line_print(line, label);
+        *line = (struct item_line){0};
+    }
+    item_line_add(line, "%s", item);
+}
+
 void item_line_print(const struct item_line *line, const char *label)
 {
     if (line->omitted > 0)

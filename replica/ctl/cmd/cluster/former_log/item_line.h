@@ -14,6 +14,8 @@ struct item_line {
 
 void item_line_add(struct item_line *line, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Adds an item that must not be omitted. If it does not fit, the line is first printed and emptied. */
+void item_line_add_wrapped(struct item_line *line, const char *label, const char *item);
 /* Prints the items after `label`, unless there are none. */
 void item_line_print(const struct item_line *line, const char *label);
 

@@ -162,6 +162,7 @@ void ctl_cluster_explain_options(struct ctl *ctl, const json_t *status, bool ove
 {
     /* A node that is catching up has incomplete data, and cannot list it. */
     const bool can_list = !json_get_true(status, "catching_up");
+    const bool has_prefix = ctl->cmdline->option[CTL_OPT_PREFIX] != NULL;
 
     ctl_complain("this machine has data of its own, so the join needs an option");
     if (can_list)
@@ -180,15 +181,18 @@ void ctl_cluster_explain_options(struct ctl *ctl, const json_t *status, bool ove
         "Use --merge to bring its counters, lists, switches, quotas, credit, locks,\n"
         "  allowances, stays and bills. That cannot be undone: lists of one name are\n"
         "  united, lists and switches apply at every site, and reports of earlier months\n"
-        "  gain this machine's calls.\n"
-        "Use --add to bring only its counters, or --drop to bring nothing. Its lists, locks\n"
-        "  and credit then stop applying, and its calls are on no bill of the cluster. They\n"
-        "  stay in old/ in its state directory, and cannot be merged later.\n",
+        "  gain this machine's calls.\n",
         stderr);
+    if (!has_prefix)
+        fputs(
+            "Use --add to bring only its counters, or --drop to bring nothing. Its lists, locks\n"
+            "  and credit then stop applying, and its calls are on no bill of the cluster. They\n"
+            "  stay in old/ in its state directory, and cannot be merged later.\n",
+            stderr);
     if (json_is_object(json_object_get(status, "archive")))
         ctl_complain(
             "warning: only --merge brings calls from this node's archive, back to keep-time "
             "or the start of last month, so print any earlier bills first");
-    if (can_list)
+    if (can_list && !has_prefix)
         ctl_cluster_warn_of_losses(ctl);
 }

@@ -13,7 +13,8 @@ static inline json_t *ctl_cluster_phones_request(void)
  * log, because a node without totals can still hold last month's bill. */
 bool ctl_cluster_has_own_data(struct ctl *ctl);
 /* Prints what the node holds, and what --merge, --add and --drop do with it. `overlaps` is true if
- * the cluster is known to have part of the node's log. */
+ * the cluster is known to have part of the node's log. --prefix belongs to a merge, so it omits
+ * what the other two options lose. */
 void ctl_cluster_explain_options(struct ctl *ctl, const json_t *status, bool overlaps);
 /* Names the lists and switches that --add and --drop set aside. */
 void ctl_cluster_warn_of_lists(struct ctl *ctl);

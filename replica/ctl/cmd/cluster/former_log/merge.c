@@ -1,9 +1,7 @@
 #include "replica/ctl/cmd/cluster/former_log/merge.h"
 
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/clock.h"
@@ -11,9 +9,10 @@
 #include "replica/ctl/cmd/cluster/former_log/added_positions.h"
 #include "replica/ctl/cmd/cluster/former_log/inventory.h"
 #include "replica/ctl/cmd/cluster/former_log/join_warnings.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_advice.h"
 #include "replica/ctl/cmd/cluster/former_log/merge_gaps.h"
 #include "replica/ctl/cmd/cluster/former_log/merge_notes.h"
-#include "replica/ctl/cmd/cluster/former_log/prefix_advice.h"
+#include "replica/ctl/cmd/cluster/former_log/rename_preview.h"
 #include "replica/ctl/cmd/cluster/former_log/shared_phones.h"
 #include "replica/dir/state_dir.h"
 #include "replica/history/carried_event.h"
@@ -29,66 +28,60 @@ static void write_claim(struct merge *m, const char *value)
 
 /* ---- the plan ---- */
 
-static void print_choices(const struct former_log *log, size_t shared)
+/* A prefix that came with the join has been checked before it, as far as the inviting node could
+ * tell. Returns true if the merge is refused. */
+static bool print_obstacles(const struct merge_advice *advice, bool has_new_prefix,
+                            bool is_forced)
 {
-    const char *tried = log->marker.options.prefix;
-    /* A prefix that has been tried is in use if phones are still shared. */
-    const char *prefix = shared > 0 && strcmp(tried, "b-") == 0 ? "c-"
-                         : shared > 0                           ? "b-"
-                                                                : tried;
-    char path[PATH_MAX];
+    const bool has_problem = has_new_prefix && merge_advice_print_problem(advice);
 
-    ctl_complain(
-        "this node has joined, but nothing is merged yet, so its lists, locks and "
-        "credit are not in force");
-    fprintf(
-        stderr,
-        "If each name is the same phone at both sites, unite their totals and bills:\n"
-        "    " CLUSTER_JOIN_MERGE_COMMAND " --force\n"
-        "Otherwise set TALLY_SITE=%s in this site's Asterisk, make a test call, and run:\n"
-        "    " CLUSTER_JOIN_MERGE_COMMAND " --prefix %s\n"
-        "Or bring only the counters:\n"
-        "    tallyctl cluster join --add\n" SHARED_ROOMS_RULE
-        "Now that this node has joined, do that as follows, while the room makes no calls:\n"
-        "    tallyctl -d %s stays PHONE  # bill this site's open stay\n"
-        "    tallyctl check-out PHONE  # bill the cluster's\n"
-        "    " CLUSTER_JOIN_MERGE_COMMAND " --force\n"
-        "    tallyctl check-out PHONE  # clear this site's totals and credit\n",
-        prefix, prefix, realpath(log->dir, path) != NULL ? path : log->dir);
-}
-
-/* A merge cannot be undone, and only the operator knows whether two phones 201 are one. A prefix that
- * came with the join has been checked before it. */
-static bool check_new_merge(struct merge *m, bool has_new_prefix)
-{
-    const struct merge_rename *rename = &m->writer.rename;
-    const bool is_forced = m->ctl->cmdline->option[CTL_OPT_FORCE] != NULL;
-    struct site_phones later = {.country = rename->phones.country,
-                                .own_quotas = rename->own_quotas};
-    struct prefix_finding finding = {PREFIX_OK, NULL};
-    size_t shared = 0;
-    const bool ok = shared_phones_find(m->ctl, rename, &later, &shared) == CTL_OK;
-
-    if (ok && has_new_prefix) {
-        merge_rename_print(rename);
-        finding = prefix_check(&rename->phones, &later, rename->prefix);
-        prefix_advice_print(finding, rename->prefix);
-    }
-    site_phones_clear(&later);
-    if (ok && shared > 0 && is_forced) {
+    if (!has_new_prefix && !is_forced && merge_advice_is_prefix_used(advice))
+        ctl_complain(
+            "warning: the cluster already uses the prefix %s. Unless both sides are one site, "
+            "their phones of one number share a bill, credit and lock",
+            advice->log->marker.options.prefix);
+    if (advice->shared > 0 && is_forced) {
         ctl_complain("warning: the stays of these phones are united");
         fputs(
             SHARED_ROOMS_RULE
             "If it was not, correct its next bill: see \"Shared rooms\" in cluster.md.\n",
             stderr);
     }
-    m->awaits_decision = ok && !is_forced && (shared > 0 || finding.problem != PREFIX_OK);
-    if (m->awaits_decision) {
-        print_choices(m->writer.log, shared);
-    } else if (ok && has_new_prefix && m->ctl->cmdline->option[CTL_OPT_MERGE] == NULL) {
+    if (is_forced || (advice->shared == 0 && !has_problem))
+        return false;
+    ctl_complain(
+        "this node has joined, but nothing is merged yet, so its lists, locks and "
+        "credit are not in force");
+    merge_advice_print_choices(advice);
+    return true;
+}
+
+/* A merge cannot be undone, and only the operator knows whether two phones 201 are one. */
+static bool check_new_merge(struct merge *m, bool has_new_prefix)
+{
+    const char *const *option = m->ctl->cmdline->option;
+    const struct merge_rename *rename = &m->writer.rename;
+    struct site_phones later = {.country = rename->phones.country,
+                                .own_quotas = rename->own_quotas};
+    struct used_prefixes used = {0};
+    struct merge_advice advice = {
+        .log = m->writer.log, .phones = &rename->phones, .used = &used};
+    const bool ok =
+        shared_phones_find(m->ctl, rename, &later, &used, &advice.shared) == CTL_OK &&
+        (!has_new_prefix || rename_preview_print(rename, m->writer.log));
+
+    if (!prefix_of_site(&later, advice.site))
+        (void)prefix_of_site(&rename->phones, advice.site);
+    if (has_new_prefix)
+        advice.finding = prefix_check(&rename->phones, &later, rename->prefix);
+    m->awaits_decision =
+        ok && print_obstacles(&advice, has_new_prefix, option[CTL_OPT_FORCE] != NULL);
+    if (ok && !m->awaits_decision && has_new_prefix && option[CTL_OPT_MERGE] == NULL) {
         ctl_complain("nothing is merged yet. To begin, add --merge");
         m->awaits_decision = true;
     }
+    site_phones_clear(&later);
+    used_prefixes_clear(&used);
     return ok && !m->awaits_decision;
 }
 

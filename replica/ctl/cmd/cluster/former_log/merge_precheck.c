@@ -1,24 +1,21 @@
 #include "replica/ctl/cmd/cluster/former_log/merge_precheck.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "common/request/key.h"
 #include "replica/ctl/cmd/cluster/former_log/added_positions.h"
 #include "replica/ctl/cmd/cluster/former_log/comparison.h"
 #include "replica/ctl/cmd/cluster/former_log/inventory.h"
 #include "replica/ctl/cmd/cluster/former_log/join_holdings.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_advice.h"
 #include "replica/ctl/cmd/cluster/former_log/merge_plan.h"
 #include "replica/ctl/cmd/cluster/former_log/merge_rename.h"
-#include "replica/ctl/cmd/cluster/former_log/prefix_advice.h"
-#include "replica/ctl/cmd/cluster/former_log/shared_phones.h"
+#include "replica/ctl/cmd/cluster/former_log/rename_preview.h"
 
 struct run {
     const struct merge_precheck *check;
     struct former_log log;
     struct merge_rename rename;
-    json_t *own;                 /* the machine's inventory */
-    char site[SITE_PREFIX_SIZE]; /* TALLY_SITE at its last call, or "" */
+    json_t *own; /* the machine's inventory */
+    struct used_prefixes used;
 };
 
 /* ---- the plan ---- */
@@ -89,77 +86,6 @@ static bool has_earlier_call(struct run *r)
     return false;
 }
 
-static bool has_prefix_problem(struct run *r)
-{
-    const char *prefix = r->rename.prefix;
-    const struct prefix_finding finding = prefix_check(&r->rename.phones, NULL, prefix);
-
-    if (*prefix != '\0' && comparison_uses_prefix(r->check->inventory, prefix)) {
-        ctl_complain(
-            "the cluster already uses the prefix %s. Choose another, unless both sides are "
-            "one site",
-            prefix);
-        return true;
-    }
-    prefix_advice_print(finding, *prefix != '\0' ? prefix : r->site);
-    return finding.problem != PREFIX_OK || has_earlier_call(r);
-}
-
-/* The options of the current command still apply. */
-static void print_command(const struct merge_precheck *check, const char *option,
-                          const char *value)
-{
-    const char *const *given = check->ctl->cmdline->option;
-    char token[INVITATION_TOKEN_SIZE];
-    const char *quote;
-
-    invitation_write_token(check->token, token);
-    quote = *token == '[' ? "'" : "";
-    fprintf(stderr, "    tallyctl cluster join %s%s%s --merge %s%s", quote, token, quote,
-            option, value);
-    if (given[CTL_OPT_KEEP] != NULL)
-        fprintf(stderr, " --keep '%s'", given[CTL_OPT_KEEP]);
-    if (given[CTL_OPT_ADDRESS] != NULL)
-        fprintf(stderr, " --address '%s'", given[CTL_OPT_ADDRESS]);
-    fputs(given[CTL_OPT_NO_INSTALL] != NULL ? " --no-install\n" : "\n", stderr);
-}
-
-static void print_prefix_command(const struct run *r)
-{
-    const json_t *cluster = r->check->inventory;
-    char prefix[SITE_PREFIX_SIZE];
-
-    snprintf(prefix, sizeof prefix, "%s", *r->site != '\0' ? r->site : "b-");
-    for (char letter = 'b'; letter <= 'z' && comparison_uses_prefix(cluster, prefix);
-         letter++)
-        snprintf(prefix, sizeof prefix, "%c-", letter);
-    if (strcmp(prefix, r->rename.prefix) == 0) {
-        fputs(
-            "Those phones have called under another prefix, so this one does not rename them.\n"
-            "If that was only a test, --force puts those calls on the other site's bills.\n",
-            stderr);
-        return;
-    }
-    fprintf(
-        stderr,
-        "If those are different phones, follow \"Sites with the same extensions\" in cluster.md:\n"
-        "set TALLY_SITE=%s in this site's Asterisk, make a test call, and run:\n",
-        prefix);
-    print_command(r->check, "--prefix ", prefix);
-}
-
-/* A forced merge needs the prefix too. */
-static void print_next_commands(const struct run *r)
-{
-    const char *prefix = r->rename.prefix;
-
-    print_prefix_command(r);
-    fputs("If each name is the same phone at both sites, unite their totals and bills:\n",
-          stderr);
-    print_command(r->check, *prefix != '\0' ? "--force --prefix " : "--force", prefix);
-    fputs(SHARED_ROOMS_RULE, stderr);
-}
-
 /* ---- the sequence ---- */
 
 static bool read_log(struct run *r)
@@ -171,16 +97,25 @@ static bool read_log(struct run *r)
         !merge_rename_begin(&r->rename, &r->log, check->status))
         return false;
     r->own = inventory_of_log(&r->log, check->status, &r->rename.phones);
-    prefix_of_site(&r->rename.phones, r->site);
     return r->own != NULL && merge_rename_load(&r->rename, &r->log);
 }
 
 static bool compare(struct run *r)
 {
     const json_t *cluster = r->check->inventory;
-    size_t shared = 0;
+    struct merge_advice advice = {
+        .log = &r->log,
+        .token = r->check->token,
+        .phones = &r->rename.phones,
+        .used = &r->used,
+        .finding = prefix_check(&r->rename.phones, NULL, r->rename.prefix)};
     bool has_problem;
 
+    (void)prefix_of_site(&r->rename.phones, advice.site);
+    if (!used_prefixes_add_lists(&r->used, cluster, r->check->prefixes)) {
+        ctl_complain("out of memory");
+        return false;
+    }
     if (cluster == NULL)
         ctl_complain(
             "warning: cannot compare this machine's data with the cluster's first, because "
@@ -188,16 +123,18 @@ static bool compare(struct run *r)
             "are compared after the join, and limits not at all. If the cluster already has "
             "part of this machine's log, --merge brings only its counters");
     else if (!comparison_print(&(struct comparison){r->own, cluster, &r->rename.phones,
-                                                    r->rename.prefix, r->site},
-                               &shared))
+                                                    &r->used, r->rename.prefix,
+                                                    advice.site},
+                               &advice.shared))
         return false;
-    merge_rename_print(&r->rename);
-    has_problem = has_prefix_problem(r);
+    if (!rename_preview_print(&r->rename, &r->log))
+        return false;
+    has_problem = merge_advice_print_problem(&advice) || has_earlier_call(r);
     if (r->check->ctl->cmdline->option[CTL_OPT_FORCE] != NULL)
         return true;
-    if (shared > 0)
-        print_next_commands(r);
-    return shared == 0 && !has_problem;
+    if (advice.shared > 0 || merge_advice_is_prefix_used(&advice))
+        merge_advice_print_choices(&advice);
+    return advice.shared == 0 && !has_problem;
 }
 
 bool merge_precheck_run(const struct merge_precheck *check, struct merge_options *options)
@@ -211,6 +148,7 @@ bool merge_precheck_run(const struct merge_precheck *check, struct merge_options
     ok = ok && (overlaps || compare(&r));
     *options = r.log.marker.options;
     json_decref(r.own);
+    used_prefixes_clear(&r.used);
     merge_rename_clear(&r.rename);
     former_log_close(&r.log);
     return ok;

@@ -6,7 +6,6 @@
 
 #include "common/request/key.h"
 #include "replica/core/quota_export.h"
-#include "replica/ctl/cmd/cluster/former_log/item_line.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 
 enum { DIGEST_HEX_SIZE = 2 * RECEIPT_DIGEST_BYTES + 1 };
@@ -85,27 +84,17 @@ bool merge_rename_receipt(struct merge_rename *r, const char *quota, struct id *
                                              strlen(new_hex), NULL, NULL, NULL) == 0;
 }
 
-/* ---- loading ---- */
+/* ---- the keys of all quotas ---- */
 
-struct load {
-    struct merge_rename *rename;
-    bool out_of_memory;
+struct key_walk {
+    merge_key_fn *fn;
+    void *arg;
+    bool has_failed;
 };
 
-static bool add_quota(struct load *l, struct msg_text name, struct msg_text of)
+static bool visit_total(void *arg, const json_t *item)
 {
-    struct merge_rename *r = l->rename;
-    char text[NAME_MAX_BYTES + 1];
-
-    snprintf(text, sizeof text, "%.*s", name.len, name.bytes);
-    if (json_object_get(r->quotas, text) == NULL &&
-        site_phones_is_renamed(&r->phones, r->prefix, of))
-        l->out_of_memory = json_object_set_new_nocheck(r->quotas, text, json_true()) != 0;
-    return !l->out_of_memory;
-}
-
-static bool add_total(void *l, const json_t *item)
-{
+    struct key_walk *walk = arg;
     char key[OF_MAX_BYTES];
     struct msg_request listed = {0};
 
@@ -113,17 +102,61 @@ static bool add_total(void *l, const json_t *item)
         json_get_text(item, "of", NULL) == NULL)
         return true;
     key_set_listed(&listed, json_get_text(item, "of", ""), key);
-    return add_quota(l, phone_text(json_get_text(item, "name", "")), listed.of);
+    walk->has_failed = !walk->fn(walk->arg, json_get_text(item, "name", ""), listed.of);
+    return !walk->has_failed;
+}
+
+static bool visit_event(void *arg, const struct event *event)
+{
+    const struct key_walk *walk = arg;
+    char name[NAME_MAX_BYTES + 1];
+
+    if (event->kind != EVENT_QUOTA || event->of.len == 0)
+        return true;
+    snprintf(name, sizeof name, "%.*s", event->name.len, event->name.bytes);
+    return walk->fn(walk->arg, name, event->of);
+}
+
+static bool visit_totals(struct former_log *log, struct key_walk *walk)
+{
+    return listing_each(&log->ctl, "limits", NULL, visit_total, walk) == CTL_OK &&
+           !walk->has_failed;
+}
+
+bool merge_rename_each_key(struct former_log *log, merge_key_fn *fn, void *arg)
+{
+    struct key_walk walk = {.fn = fn, .arg = arg};
+
+    return visit_totals(log, &walk) && former_log_read(log, visit_event, &walk);
+}
+
+/* ---- loading ---- */
+
+struct load {
+    struct merge_rename *rename;
+    bool out_of_memory;
+};
+
+static bool add_quota(void *arg, const char *quota, struct msg_text of)
+{
+    struct load *l = arg;
+    struct merge_rename *r = l->rename;
+
+    if (json_object_get(r->quotas, quota) == NULL &&
+        site_phones_is_renamed(&r->phones, r->prefix, of))
+        l->out_of_memory =
+            json_object_set_new_nocheck(r->quotas, quota, json_true()) != 0;
+    return !l->out_of_memory;
 }
 
 static bool add_event(void *arg, const struct event *event)
 {
     struct load *l = arg;
 
-    if (event->kind != EVENT_QUOTA)
-        return true;
-    l->out_of_memory = event->change == EVENT_CORRECT && !add_receipts(l->rename, event);
-    return !l->out_of_memory && add_quota(l, event->name, event->of);
+    l->out_of_memory = event->kind == EVENT_QUOTA && event->change == EVENT_CORRECT &&
+                       !add_receipts(l->rename, event);
+    return !l->out_of_memory &&
+           visit_event(&(struct key_walk){.fn = add_quota, .arg = l}, event);
 }
 
 static bool add_own_quota(void *arg, const struct event *event)
@@ -189,8 +222,8 @@ bool merge_rename_load(struct merge_rename *r, struct former_log *log)
     r->quotas = json_object();
     r->receipts = json_object();
     ok = check_kept(&r->phones) &&
-         listing_each(&log->ctl, "limits", NULL, add_total, &l) == CTL_OK &&
-         !l.out_of_memory && former_log_read(log, add_event, &l);
+         visit_totals(log, &(struct key_walk){.fn = add_quota, .arg = &l}) &&
+         former_log_read(log, add_event, &l);
     return check_memory(&l) && ok;
 }
 
@@ -201,29 +234,4 @@ void merge_rename_clear(struct merge_rename *r)
     json_decref(r->receipts);
     json_decref(r->own_quotas);
     r->own_quotas = r->quotas = r->receipts = NULL;
-}
-
-void merge_rename_print(const struct merge_rename *r)
-{
-    struct item_line renamed = {0}, kept = {0}, quotas = {0};
-    char text[KEY_ESCAPED_SIZE], label[64];
-
-    if (*r->prefix == '\0')
-        return;
-    for (const struct site_phone *p = r->phones.table; p != NULL; p = p->hh.next) {
-        key_escape(p->name.bytes, p->name.len, text);
-        if (site_phones_is_renamed(&r->phones, r->prefix, p->name))
-            item_line_add(&renamed, "%s", text);
-        else if (p->exists && site_phones_is_other_key(&r->phones, r->prefix, p))
-            item_line_add(&kept, "%s", text);
-    }
-    for (void *at = json_object_iter(r->quotas); at != NULL;
-         at = json_object_iter_next(r->quotas, at))
-        item_line_add(&quotas, "%s", json_object_iter_key(at));
-    snprintf(label, sizeof label, "phones that get the prefix %s:", r->prefix);
-    item_line_print(&renamed, label);
-    item_line_print(&quotas, "quotas in which they are renamed:");
-    item_line_print(&kept, "keys that are not known as phones, and keep their names:");
-    if (*kept.text != '\0' && r->phones.keep == NULL)
-        ctl_complain("if some of those are phones, name only the others with --keep");
 }

@@ -17,12 +17,13 @@ void prefix_advice_print(struct prefix_finding finding, const char *prefix)
             "this site's calls have TALLY_SITE=%s, but earlier phones such as %s lack that "
             "prefix, so their credit, locks and stays would not apply. Add --prefix %s",
             prefix, phone, prefix);
-        /* Without the outbound rules, the prefix is inferred from the names. */
-        if (finding.phone != NULL && !finding.phone->has_terms)
-            ctl_complain(
-                "a phone's own name may also begin with %s. If TALLY_SITE is not set, add "
-                "--force instead",
-                prefix);
+        break;
+    case PREFIX_SUSPECTED:
+        ctl_complain(
+            "warning: the name %s suggests that this site has set TALLY_SITE. If so, the merge "
+            "needs --prefix, or the earlier phones keep their names, and their credit, locks "
+            "and stays do not apply",
+            phone);
         break;
     case PREFIX_UNTESTED:
         ctl_complain(

@@ -31,14 +31,17 @@ static const struct site_phone *last_caller(const struct site_phones *phones,
     return last;
 }
 
-void prefix_of_site(const struct site_phones *phones, char site[SITE_PREFIX_SIZE])
+bool prefix_of_site(const struct site_phones *phones, char site[SITE_PREFIX_SIZE])
 {
     const struct site_phone *last = last_caller(phones, "");
 
-    if (last != NULL && last->has_terms)
-        memcpy(site, last->site, SITE_PREFIX_SIZE);
-    else if (last == NULL || !extends_other_name(phones, last, site))
+    if (last == NULL)
+        return false;
+    if (last->has_terms || extends_other_name(phones, last, site))
+        (void)site_phones_site_of(phones, last->name, site);
+    else
         *site = '\0';
+    return true;
 }
 
 static const struct site_phone *first_to_rename(const struct site_phones *phones,
@@ -124,17 +127,27 @@ static struct prefix_finding finding_if(enum prefix_problem problem,
     return (struct prefix_finding){phone != NULL ? problem : PREFIX_OK, phone};
 }
 
+static struct prefix_finding check_without_prefix(const struct site_phones *former)
+{
+    const struct site_phone *last = last_caller(former, "");
+    char site[SITE_PREFIX_SIZE];
+
+    if (prefix_of_site(former, site) && *site != '\0')
+        return finding_if(PREFIX_MISSING, first_to_rename(former, site));
+    if (last != NULL && !last->has_terms && extends_other_name(former, last, site) &&
+        first_to_rename(former, site) != NULL)
+        return finding_if(PREFIX_SUSPECTED, last);
+    return (struct prefix_finding){PREFIX_OK, NULL};
+}
+
 struct prefix_finding prefix_check(const struct site_phones *former,
                                    const struct site_phones *later, const char *prefix)
 {
     const struct site_phone *last = later != NULL ? last_caller(later, prefix) : NULL,
                             *found;
-    char site[SITE_PREFIX_SIZE];
 
-    if (*prefix == '\0') {
-        prefix_of_site(former, site);
-        return finding_if(PREFIX_MISSING, first_to_rename(former, site));
-    }
+    if (*prefix == '\0')
+        return check_without_prefix(former);
     last = last != NULL ? last : last_caller(former, prefix);
     if (last == NULL)
         return (struct prefix_finding){PREFIX_UNTESTED, NULL};

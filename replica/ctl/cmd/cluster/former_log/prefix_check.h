@@ -7,6 +7,8 @@
 enum prefix_problem {
     PREFIX_OK,
     PREFIX_MISSING, /* The PBX has one, but the merge has none, and an earlier phone lacks it. */
+    /* Only the last caller's name suggests that, as with b-201 and 201. It does not refuse a merge. */
+    PREFIX_SUSPECTED,
     PREFIX_UNTESTED, /* The log has no call of a phone. */
     PREFIX_LAST_CALL, /* The last call lacked it, so the next would be billed to the other site. */
     /* A phone was checked out while it had calls under both names. That check-out billed one name,
@@ -24,9 +26,14 @@ struct prefix_finding {
     const struct site_phone *phone; /* an example, or NULL */
 };
 
-/* Gets TALLY_SITE at the last call, or "". Only the outbound rules store it. Without them, it is what
- * distinguishes the last caller's name from that of another phone, as with b-201 and 201. */
-void prefix_of_site(const struct site_phones *phones, char site[SITE_PREFIX_SIZE]);
+static inline bool prefix_refuses(struct prefix_finding finding)
+{
+    return finding.problem != PREFIX_OK && finding.problem != PREFIX_SUSPECTED;
+}
+
+/* Gets TALLY_SITE at the last call, or "". Only the outbound rules store it. Returns false, and leaves
+ * `site` unchanged, if there has been no call. */
+bool prefix_of_site(const struct site_phones *phones, char site[SITE_PREFIX_SIZE]);
 /* `prefix` is that of the merge, or "". `later` has the events that the machine has logged since
  * it joined, or is NULL before that. */
 struct prefix_finding prefix_check(const struct site_phones *former,

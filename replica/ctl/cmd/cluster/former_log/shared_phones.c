@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/request/key.h"
+#include "replica/ctl/cmd/cluster/former_log/inventory.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/ctl/lib/history/history_wait.h"
 #include "replica/history/reader/event_query.h"
@@ -49,7 +50,7 @@ static bool read_cluster(struct search *s)
     return ok;
 }
 
-static bool check_phone(struct search *s, struct msg_text name, size_t *count)
+static bool is_known_elsewhere(struct search *s, struct msg_text name, bool *is_known)
 {
     char phone[KEY_ESCAPED_SIZE];
     json_t *response;
@@ -58,16 +59,58 @@ static bool check_phone(struct search *s, struct msg_text name, size_t *count)
     if (ctl_request(s->ctl, json_pack("{s:s, s:s}", "do", "shared-phone", "phone", phone),
                     &response) != CTL_OK)
         return false;
-    if (json_get_true(response, "shared") || site_phones_find(&s->others, name) != NULL) {
-        ctl_complain("both sides have a phone %s", phone);
-        ++*count;
-    }
+    *is_known = json_get_true(response, "shared");
     json_decref(response);
     return true;
 }
 
+static bool check_phone(struct search *s, struct msg_text name, size_t *count)
+{
+    char phone[KEY_ESCAPED_SIZE];
+    bool is_known;
+
+    if (!is_known_elsewhere(s, name, &is_known))
+        return false;
+    if (is_known || site_phones_find(&s->others, name) != NULL) {
+        key_escape(name.bytes, name.len, phone);
+        ctl_complain("both sides have a phone %s", phone);
+        ++*count;
+    }
+    return true;
+}
+
+static bool add_prefix(struct used_prefixes *used, struct msg_text name)
+{
+    if (used_prefixes_add_name(used, (struct slice){name.bytes, name.len}))
+        return true;
+    ctl_complain("out of memory");
+    return false;
+}
+
+/* The state also has the phones of a site whose calls have left the log, or have not arrived yet. */
+static bool find_prefixes(struct search *s, struct used_prefixes *used)
+{
+    struct site_phones stored = {.country = s->others.country};
+    bool ok = inventory_read_phones(s->ctl, &stored);
+
+    for (const struct site_phone *p = s->others.table; ok && p != NULL; p = p->hh.next)
+        ok = add_prefix(used, p->name);
+    for (const struct site_phone *p = stored.table; ok && p != NULL; p = p->hh.next) {
+        char prefix[SITE_PREFIX_SIZE];
+        bool is_known;
+
+        if (site_prefix_of_name((struct slice){p->name.bytes, p->name.len}, prefix) &&
+            !used_prefixes_has(used, prefix))
+            ok = is_known_elsewhere(s, p->name, &is_known) &&
+                 (!is_known || add_prefix(used, p->name));
+    }
+    site_phones_clear(&stored);
+    return ok;
+}
+
 enum ctl_exit shared_phones_find(struct ctl *ctl, const struct merge_rename *former,
-                                 struct site_phones *later, size_t *count)
+                                 struct site_phones *later, struct used_prefixes *used,
+                                 size_t *count)
 {
     const struct site_phones *phones = &former->phones;
     struct search s = {.ctl = ctl, .own = later, .others.country = phones->country};
@@ -82,6 +125,8 @@ enum ctl_exit shared_phones_find(struct ctl *ctl, const struct merge_rename *for
         if (name.len > 0 && !site_phones_is_other_key(phones, former->prefix, p))
             ok = check_phone(&s, name, count);
     }
+    if (ok && (*count > 0 || *former->prefix != '\0'))
+        ok = find_prefixes(&s, used);
     if (later->out_of_memory || s.others.out_of_memory)
         ctl_complain("out of memory");
     site_phones_clear(&s.others);

@@ -6,6 +6,7 @@
 #ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_SHARED_PHONES_H
 #define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_SHARED_PHONES_H
 #include "replica/ctl/cmd/cluster/former_log/merge_rename.h"
+#include "replica/ctl/cmd/cluster/former_log/used_prefixes.h"
 
 /* The cluster's latest check-out begins the open stay, so it must follow the calls of both sites. */
 #define SHARED_ROOMS_RULE                                                               \
@@ -13,8 +14,10 @@
     "checked out before the merge, first at this site and then in the cluster.\n"
 
 /* Prints each shared phone, and stores their number. Adds this node's events since the join to
- * `later`. Without --force, it first waits for the cluster's history. It prints its own errors. */
+ * `later`, and the prefixes of the other nodes' phones to `used` if the merge has or needs one.
+ * Without --force, it first waits for the cluster's history. It prints its own errors. */
 enum ctl_exit shared_phones_find(struct ctl *ctl, const struct merge_rename *former,
-                                 struct site_phones *later, size_t *count);
+                                 struct site_phones *later, struct used_prefixes *used,
+                                 size_t *count);
 
 #endif

@@ -32,6 +32,7 @@ struct site_phones {
     /* Optional: the set of the site's own quotas in which a call has had the merge's prefix. */
     const json_t *own_quotas;
     struct site_phone *table; /* in the order in which they were found */
+    json_t *sites; /* the set of all values of TALLY_SITE in the terms, or NULL */
     uint64_t events;
     size_t count;   /* of those that exist */
     bool has_terms; /* The site uses the outbound rules. */
@@ -61,6 +62,12 @@ const struct site_phone *site_phones_find_prefixed(const struct site_phones *pho
                                                    const char *prefix,
                                                    struct msg_text name);
 
+/* Returns true if the outbound rules have stored this prefix for any phone. */
+bool site_phones_has_site(const struct site_phones *phones, const char *prefix);
+/* Gets the prefix that a key already has, or "" and returns false. A phone's own terms say which.
+ * For any other key, it is the stored prefix with which the key begins. */
+bool site_phones_site_of(const struct site_phones *phones, struct msg_text name,
+                         char site[SITE_PREFIX_SIZE]);
 /* Returns false if the prefix is "". */
 bool site_phones_has_prefix(const struct site_phone *phone, const char *prefix);
 /* Quotas that count by phone can have other keys too, such as that of a shared credit, and the
@@ -75,8 +82,8 @@ bool site_phones_is_other_key(const struct site_phones *phones, const char *pref
                               const struct site_phone *phone);
 /* Takes the next key off a list such as `keep`, which may be NULL. Returns false at its end. */
 bool site_phones_next_kept(const char **list, struct msg_text *key);
-/* Returns the name under which a merge carries this key, which may be in `buffer`. A phone that has
- * called with a prefix keeps its name. */
+/* Returns the name under which a merge carries this key, which may be in `buffer`. A key that
+ * already has a site's prefix keeps its name. */
 struct msg_text site_phones_rename(const struct site_phones *phones, const char *prefix,
                                    struct msg_text name, char buffer[OF_MAX_BYTES]);
 /* Like site_phones_rename(), for the key of a label, which is a phone even if it has never called. */
