@@ -46,6 +46,12 @@ class StormTest(WatchedTest):
         else:
             self.node_.start()
 
+    def restart_asterisk(self):
+        self.restore_node()
+        self.office.pbx.kill()
+        self.lockwatch.start_asterisk()
+        self.ami = self.office.ami
+
     def run_calls(self, phones, calls):
         disruptions, due = self.disruptions(self.seeded("disruptions"), phones.done), 0
         while phones.done["calls"] < calls or not phones.done.keys() >= {*phones.KINDS, *DISRUPTIONS}:
@@ -73,7 +79,8 @@ class StormTest(WatchedTest):
             raise AssertionError(f"{error}; it still holds {dict(excess)}\n" +
                                  self.ami.cli("core show channels concise")) from None
 
-    def storm(self, calls, commit=None):
+    def storm(self, calls, commit=None, restarts=2):
+        """A known crash of Asterisk's own decides nothing, so the whole storm then runs again."""
         self.use(commit=commit)
         self.ami.action("Events", EventMask="off")
         self.office.wait_idle()
@@ -85,8 +92,12 @@ class StormTest(WatchedTest):
             self.assertUnharmed()
         except (AssertionError, OSError):
             print(self.lockwatch.evidence())
-            self.assertUnharmed()  # After a crash, that is the cause of any other failure.
-            raise
+            if not restarts or not self.lockwatch.is_own_crash():
+                self.assertUnharmed()  # After a crash, that is the cause of any other failure.
+                raise
+            phones.hang_up()
+            self.restart_asterisk()
+            self.storm(calls, commit, restarts - 1)
         self.assertTrue(reported(self.node_, "outbound"), "no call has reached the rules")
 
 
