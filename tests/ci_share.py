@@ -4,8 +4,9 @@ Each entry is a prefix of FILE::CLASS::TEST. A test runs unless it is in LEFT_OU
 
 import pytest
 
-# These two lists have the only tests of Asterisk and money that CI leaves out.
+# These three lists have the only tests of Asterisk and money that CI leaves out.
 DEPLOYMENTS = ("test_deployments.py",)  # They wait for failovers, with several Asterisks each.
+LONGER_STORMS = ("test_call_storm.py::Longer",)  # CI runs a short storm on each dialplan.
 # These build a release from 0.5.0 to 0.8.0. CI does test the data and include files of those releases.
 BUILD_OLDER_RELEASES = (
     "test_absent_member.py::AbsentMember::test_beside_the_last_release",
@@ -38,7 +39,7 @@ BUILD_OLDER_RELEASES = (
 )
 
 LEFT_OUT = (
-    *DEPLOYMENTS, *BUILD_OLDER_RELEASES,
+    *DEPLOYMENTS, *LONGER_STORMS, *BUILD_OLDER_RELEASES,
     # Slow tests of clusters and storage
     "test_backup.py::InACluster", "test_backup.py::Restore::test_killed_at_any_moment", "test_backup.py::UnderLoad",
     "test_clone.py", "test_ctl_fsck.py::Fsck::test_verify_finds", "test_ctl_fsck.py::Fsck::test_what_it_says_of_each",

@@ -114,7 +114,6 @@ class OnFreepbx(Short, StormTest):
     office_type = FreepbxStormOffice
 
 
-@pytest.mark.long
 class Longer:
     def test_asterisk_survives_many_calls(self):
         self.storm(500)
