@@ -7,6 +7,9 @@
 #define ADDED_POSITIONS_NOTE "tally.joined"   /* what the cluster has of former logs */
 #define UNMERGED_NOTE        "tally.unmerged" /* what it lacks of them */
 
+/* A key of ADDED_POSITIONS_NOTE that begins with this says that a former cluster has been merged. */
+#define MERGE_CLAIM_PREFIX "merge-"
+
 /* Returns true for these two names. The APIs do not list them, or a supervisor could take them for
  * the site's own lists and delete them. */
 bool join_note_is_internal(const char *name, size_t len);

@@ -110,6 +110,21 @@ class InvitedTogether(MergeTest):
         self.join(self.hotel, None, self.token, "--merge", "--prefix", "c-")
         self.assertSeparate({"b-202": 1})
 
+    def test_the_second_node_of_a_pair_is_not_refused_its_own_prefix(self):
+        head, branch, standby = (self.site(name) for name in ("head", "branch", "standby"))
+        self.join(standby, branch)
+        for node in head, branch:
+            dial(node, "201", 10)
+        dial(branch, "202", site="b-")
+        wait_in_sync(branch, standby)
+        first, second = head.invite(2)
+        self.join(branch, None, first, "--merge", "--prefix", "b-")
+        wait_in_sync(head, branch)
+        self.assertEqual(advised_prefixes(self.join(standby, None, second, code=1)), set())
+        self.assertIn("already merged its data", self.join(standby, None, second, "--merge", "--prefix", "b-"))
+        wait_in_sync(head, branch, standby)
+        self.assertEqual(totals(standby, "minutes"), {"201": 10, "b-201": 10, "b-202": 1})
+
 
 class ManualSteps(MergeTest):
     def test_a_member_s_first_stay_under_its_new_name_is_complete(self):

@@ -66,6 +66,18 @@ Test(current_prefixes, only_the_terms_of_phones_show_a_prefix)
                      "{\"prefix\":{\"a-\":true,\"b-\":true},\"partial\":false}");
 }
 
+Test(current_prefixes, the_claims_of_merges_are_listed_if_they_fit)
+{
+    remember("tally.joined", "0123", "7");
+    remember("tally.joined", "lock", "node");
+    remember("tally.joined", "merge-0123", "done");
+    remember("zones", "merge-4567", "done");
+    cr_expect_str_eq(
+        listed(200),
+        "{\"prefix\":{},\"partial\":false,\"joined\":{\"merge-0123\":\"done\"}}");
+    cr_expect_str_eq(listed(50), "{\"prefix\":{},\"partial\":false}");
+}
+
 Test(current_prefixes, a_list_that_does_not_fit_is_marked_as_partial)
 {
     for (int letter = 'a'; letter <= 'z'; letter++) {

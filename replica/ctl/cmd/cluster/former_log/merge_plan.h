@@ -11,9 +11,9 @@
 #include <stdint.h>
 
 #include "common/base/id.h"
+#include "common/request/join_notes.h"
 
-#define MERGE_CLAIM_PREFIX "merge-"
-#define MERGE_CLAIM_DONE   "done"
+#define MERGE_CLAIM_DONE "done"
 enum { MERGE_CLAIM_KEY_SIZE = sizeof MERGE_CLAIM_PREFIX + ID_HEX };
 
 /* Formats the key of the claim on a cluster's history, and returns `key`. */

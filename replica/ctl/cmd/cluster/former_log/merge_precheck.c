@@ -39,17 +39,23 @@ static bool shares_blocks(const json_t *joined)
 /* If the cluster has part of this log, only counters are added, so shared phones do no harm. */
 static bool would_merge(const struct run *r)
 {
-    const json_t *cluster = r->check->inventory,
-                 *joined = json_object_get(cluster, "joined");
+    const json_t *cluster = r->check->inventory;
+    json_t *joined = json_object();
+    enum merge_plan plan;
 
-    return merge_plan_choose(&(struct merge_facts){
-               .is_to_merge = true,
-               .log_id = r->log.id,
-               .former_cluster = r->log.cluster,
-               .cluster = json_get_text(cluster, "cluster", ""),
-               .former_claims = json_object_get(r->own, "joined"),
-               .cluster_claims = joined,
-               .shares_blocks = shares_blocks(joined)}) == MERGE_PLAN_MERGE;
+    (void)json_object_update(joined, json_object_get(cluster, "joined"));
+    /* Another node with this history may have merged since the invitation. */
+    (void)json_object_update(joined, json_object_get(r->check->prefixes, "joined"));
+    plan = merge_plan_choose(
+        &(struct merge_facts){.is_to_merge = true,
+                              .log_id = r->log.id,
+                              .former_cluster = r->log.cluster,
+                              .cluster = json_get_text(cluster, "cluster", ""),
+                              .former_claims = json_object_get(r->own, "joined"),
+                              .cluster_claims = joined,
+                              .shares_blocks = shares_blocks(joined)});
+    json_decref(joined);
+    return plan == MERGE_PLAN_MERGE;
 }
 
 /* ---- obstacles ---- */
