@@ -127,6 +127,14 @@ class InvitedTogether(MergeTest):
 
 
 class ManualSteps(MergeTest):
+    def test_the_labels_are_not_among_the_names_that_a_site_should_rename(self):
+        office, branch = self.site("office"), self.site("branch")
+        for node in office, branch:
+            dial(node, "201")
+            node.ctl("phone", "201", "--label", "Reception")
+            node.ctl("remember", "barred=yes", "--of", "0900*")
+        self.assertEqual(re.findall(r"both sides have a list (\S+)", self.join(branch, office, code=1)), ["barred"])
+
     def test_a_member_s_first_stay_under_its_new_name_is_complete(self):
         node = self.site("hotel", "[log]\nkeep-size = 0\n")
         dial(node, "105")
