@@ -125,6 +125,19 @@ class InvitedTogether(MergeTest):
         wait_in_sync(head, branch, standby)
         self.assertEqual(totals(standby, "minutes"), {"201": 10, "b-201": 10, "b-202": 1})
 
+    def test_a_site_that_has_always_had_a_taken_prefix_joins_only_once_its_phones_are_compared(self):
+        head, branch, hotel = (self.site(name) for name in ("head", "branch", "hotel"))
+        dial(branch, "201", site="b-")
+        dial(hotel, "301", site="b-")
+        first, second = head.invite(2)
+        self.join(branch, None, first, "--merge")
+        wait_in_sync(head, branch)
+        self.assertRegex(self.join(hotel, None, second, "--merge", code=1),
+                         "use a new join token.*already uses the prefix b-.*nothing has changed")
+        self.assertIsNone(hotel.status()["nodes"])
+        self.join(hotel, head, "--merge")
+        self.assertEqual(totals(hotel, "minutes"), {"b-201": 1, "b-301": 1})
+
 
 class ManualSteps(MergeTest):
     def test_the_labels_are_not_among_the_names_that_a_site_should_rename(self):

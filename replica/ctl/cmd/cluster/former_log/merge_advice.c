@@ -18,7 +18,9 @@ static const char *merge_prefix(const struct merge_advice *a)
 
 static const char *needed_prefix(const struct merge_advice *a)
 {
-    return a->finding.problem == PREFIX_MISSING ? a->site : merge_prefix(a);
+    if (*merge_prefix(a) != '\0')
+        return merge_prefix(a);
+    return a->finding.problem == PREFIX_MISSING || a->is_site_uncompared ? a->site : "";
 }
 
 bool merge_advice_is_prefix_used(const struct merge_advice *a)

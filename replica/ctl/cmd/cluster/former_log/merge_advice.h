@@ -13,6 +13,8 @@ struct merge_advice {
     const struct site_phones *phones;     /* of that log */
     const struct used_prefixes *used;
     char site[SITE_PREFIX_SIZE]; /* TALLY_SITE at the machine's last call, or "" */
+    /* The cluster has taken `site` since the invitation, so its phones with it were not compared. */
+    bool is_site_uncompared;
     struct prefix_finding finding;
     size_t shared; /* the number of phones that both sides have */
 };

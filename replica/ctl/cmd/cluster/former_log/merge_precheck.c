@@ -106,6 +106,11 @@ static bool read_log(struct run *r)
     return r->own != NULL && merge_rename_load(&r->rename, &r->log);
 }
 
+static bool lists_prefix(const json_t *list, const char *prefix)
+{
+    return json_object_get(json_object_get(list, "prefix"), prefix) != NULL;
+}
+
 static bool compare(struct run *r)
 {
     const json_t *cluster = r->check->inventory;
@@ -118,6 +123,8 @@ static bool compare(struct run *r)
     bool has_problem;
 
     (void)prefix_of_site(&r->rename.phones, advice.site);
+    advice.is_site_uncompared = lists_prefix(r->check->prefixes, advice.site) &&
+                                !lists_prefix(cluster, advice.site);
     if (!used_prefixes_add_lists(&r->used, cluster, r->check->prefixes)) {
         ctl_complain("out of memory");
         return false;
