@@ -31,6 +31,8 @@ struct cluster {
     struct cluster_settings configured; /* as written in tally.conf */
     struct node_settings (*read_settings)(
         void); /* optional; set it after cluster_open() */
+    /* Lists the phones' prefixes for a joining machine. Set it after cluster_open(). */
+    size_t (*write_prefixes)(const struct core *core, char *text, size_t size);
     const struct warden_status_shm *warden_shm;
     struct warden_status warden_status;
     /* NULL until the log has been opened. Do not keep its core: installing a peer's

@@ -1,8 +1,8 @@
-/* replica/cluster/current_prefixes.h: Lists the prefixes (common/rules/site_prefix.h) in the terms
+/* replica/phones/current_prefixes.h: Lists the prefixes (common/rules/site_prefix.h) in the terms
  * of the cluster's phones, for a machine that is about to join. The list also has the claims of
  * merges, from which the second node of a pair learns that a prefix is its own. No I/O. */
-#ifndef REPLICA_CLUSTER_CURRENT_PREFIXES_H
-#define REPLICA_CLUSTER_CURRENT_PREFIXES_H
+#ifndef REPLICA_PHONES_CURRENT_PREFIXES_H
+#define REPLICA_PHONES_CURRENT_PREFIXES_H
 #include "replica/core/core.h"
 
 /* Writes the JSON object of replica/FORMAT.md, and returns its length, or 0 if out of memory. It is

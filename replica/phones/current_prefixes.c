@@ -1,4 +1,4 @@
-#include "replica/cluster/current_prefixes.h"
+#include "replica/phones/current_prefixes.h"
 
 #include <jansson.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/rules/phone_notes.h"
-#include "replica/cluster/current_prefixes.h"
+#include "replica/phones/current_prefixes.h"
 #include "tests/lib/history.h"
 
 static struct core *core;
