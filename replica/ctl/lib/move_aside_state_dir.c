@@ -7,6 +7,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "replica/ctl/lib/shell_command.h"
+
 enum { DESTINATION_SIZE = PATH_MAX + 32 };
 
 static const char old_prefix[] = "old";
@@ -17,30 +19,6 @@ bool move_aside_is_destination(const char *name)
 
     return strncmp(name, old_prefix, len) == 0 &&
            name[len + strspn(name + len, "0123456789")] == '\0';
-}
-
-/* Appends `text` to the string `to`, truncating it if it does not fit. */
-static void append(char *to, size_t size, const char *text)
-{
-    size_t at = strlen(to);
-
-    snprintf(to + at, size - at, "%s", text);
-}
-
-/* Appends `word`, quoted for the shell if necessary. */
-static void append_quoted(char *to, size_t size, const char *word)
-{
-    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                "0123456789/._-+:@%,=";
-
-    if (word[strspn(word, plain)] == '\0') {
-        append(to, size, word);
-        return;
-    }
-    append(to, size, "'");
-    for (; *word != '\0'; word++)
-        append(to, size, *word == '\'' ? "'\\''" : (char[]){*word, '\0'});
-    append(to, size, "'");
 }
 
 /* Reads the mount table, because a bind mount can have the same device number as its
@@ -92,8 +70,8 @@ static void append_entries(const char *dir, char *to, size_t size)
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
             strcmp(name, "lost+found") == 0 || move_aside_is_destination(name))
             continue;
-        append_quoted(to, size, name);
-        append(to, size, " ");
+        shell_append_word(to, size, name);
+        shell_append(to, size, " ");
     }
     if (stream != NULL)
         closedir(stream);
@@ -114,17 +92,17 @@ void move_aside_plan(const char *state_dir, struct move_aside *plan)
     choose_destination(dir, stays ? "/old" : ".old", destination);
     name = strrchr(destination, '/') + 1;
     plan->destination[0] = to[0] = '\0';
-    append_quoted(plan->destination, sizeof plan->destination, destination);
-    append(to, size, stays ? "(cd " : "mv ");
-    append_quoted(to, size, dir);
-    append(to, size, stays ? " && mkdir " : " ");
-    append(to, size, stays ? name : plan->destination);
+    shell_append_word(plan->destination, sizeof plan->destination, destination);
+    shell_append(to, size, stays ? "(cd " : "mv ");
+    shell_append_word(to, size, dir);
+    shell_append(to, size, stays ? " && mkdir " : " ");
+    shell_append(to, size, stays ? name : plan->destination);
     if (!stays)
         return;
-    append(to, size, " && mv ");
+    shell_append(to, size, " && mv ");
     append_entries(dir, to, size);
-    append(to, size, name);
-    append(to, size, ")");
+    shell_append(to, size, name);
+    shell_append(to, size, ")");
 }
 
 void move_aside_plan_log(const char *state_dir, struct move_aside *plan)
@@ -134,9 +112,9 @@ void move_aside_plan_log(const char *state_dir, struct move_aside *plan)
     snprintf(log, sizeof log, "%s/log", state_dir);
     choose_destination(log, ".damaged", destination);
     plan->destination[0] = '\0';
-    append_quoted(plan->destination, sizeof plan->destination, destination);
+    shell_append_word(plan->destination, sizeof plan->destination, destination);
     snprintf(plan->commands, sizeof plan->commands, "mv ");
-    append_quoted(plan->commands, sizeof plan->commands, log);
-    append(plan->commands, sizeof plan->commands, " ");
-    append(plan->commands, sizeof plan->commands, plan->destination);
+    shell_append_word(plan->commands, sizeof plan->commands, log);
+    shell_append(plan->commands, sizeof plan->commands, " ");
+    shell_append(plan->commands, sizeof plan->commands, plan->destination);
 }
