@@ -26,6 +26,7 @@ static enum ctl_exit open_node(struct ctl *ctl, bool allows_api_socket)
         return code;
     snprintf(ctl->archive, sizeof ctl->archive, "%s", location.archive);
     ctl->country = location.country;
+    ctl->keep_ms = location.keep_ms;
     /* Requests to a stopped node run in this process, which then has to supply the country. */
     if (location.country != 0 && control_settings_map() == ERR_OK)
         control_settings_publish(&(struct control_settings){.country = location.country});

@@ -94,7 +94,7 @@ void gap_files_remove_dismissed(struct gap_list *list)
     for (size_t i = list->count; i-- > 0;) {
         const struct gap gap = as_dismissed(list->gap[i]);
 
-        if (gap_list_has(&dismissed, &gap))
+        if (gap_list_dismisses(&dismissed, &gap))
             gap_list_remove(list, i);
     }
     gap_list_clear(&dismissed);
@@ -112,6 +112,28 @@ enum err gap_files_add_shared(struct gap_list *list)
     if (err == ERR_OK)
         err = gap_file_load(GAPS_LEARNED_FILE, list);
     gap_files_remove_dismissed(list);
+    return err;
+}
+
+enum err gap_files_set_restores_aside(void)
+{
+    struct gap_list own = {0}, dismissed = {0};
+    enum err err = gap_file_load(GAPS_FILE, &own);
+    bool has_changed = false;
+
+    (void)gap_file_load(GAPS_DISMISSED_FILE, &dismissed);
+    for (size_t i = 0; i < own.count; i++) {
+        struct gap *gap = &own.gap[i];
+
+        if (gap->cause == GAP_RESTORE && !gap_list_dismisses(&dismissed, gap)) {
+            gap->cause = GAP_JOIN;
+            has_changed = true;
+        }
+    }
+    /* A damaged file stays as it is, so that reports keep naming it. */
+    err = err == ERR_OK && has_changed ? gap_file_put(GAPS_FILE, &own) : ERR_OK;
+    gap_list_clear(&own);
+    gap_list_clear(&dismissed);
     return err;
 }
 

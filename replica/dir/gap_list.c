@@ -78,6 +78,22 @@ bool gap_list_has(const struct gap_list *list, const struct gap *gap)
     return false;
 }
 
+bool gap_declares(const struct gap *quota, const struct gap *gap)
+{
+    return quota->until_ms == gap->until_ms && quota->cause == GAP_JOIN &&
+           gap->cause != GAP_DOWN && strcmp(quota->kind, "quota") == 0 &&
+           (strcmp(gap->kind, quota->kind) == 0 || strcmp(gap->kind, GAP_ANY) == 0) &&
+           strcmp(gap->name, quota->name) == 0;
+}
+
+bool gap_list_dismisses(const struct gap_list *dismissed, const struct gap *gap)
+{
+    for (size_t i = 0; i < dismissed->count; i++)
+        if (is_same(&dismissed->gap[i], gap) || gap_declares(&dismissed->gap[i], gap))
+            return true;
+    return false;
+}
+
 enum err gap_list_add(struct gap_list *list, const struct gap *gap)
 {
     if (gap_is_empty(gap) || gap_list_has(list, gap))
@@ -232,7 +248,7 @@ static enum err parse_chunks(struct gap_list *list, const struct skip *skip)
 
 enum err gap_list_add_fetched(struct gap_list *list, const struct skip *skip)
 {
-    /* A node drops a learned gap once it is in this list, so a longer chain must never withdraw one.
+    /* Version 0.9.0 drops a learned gap once it is in this list, so a longer chain must never withdraw one.
      * While the skip may yet turn out to begin at synced_ms, its missing blocks cover earlier gaps. */
     const uint64_t since_ms = skip_missing_until_ms(skip) >= skip->synced_ms
                                   ? skip->synced_ms

@@ -67,6 +67,11 @@ enum err gap_list_add_all(struct gap_list *list, const struct gap_list *more);
 /* Removes the gaps that `others` has, and returns their number. */
 size_t gap_list_remove_all(struct gap_list *list, const struct gap_list *others);
 bool gap_list_has(const struct gap_list *list, const struct gap *gap);
+/* Returns true if `quota` is a join's gap of a quota, as a note of history/unmerged.h declares it,
+ * and `gap` is the joined node's record of the same calls. Both end with the last of those calls. */
+bool gap_declares(const struct gap *quota, const struct gap *gap);
+/* Returns true if one of the `dismissed` gaps is this one, or declares it. */
+bool gap_list_dismisses(const struct gap_list *dismissed, const struct gap *gap);
 void gap_list_remove(struct gap_list *list, size_t index);
 /* Returns the index of the first gap with this cause, or list->count if there is none. */
 size_t gap_list_find(const struct gap_list *list, enum gap_cause cause);

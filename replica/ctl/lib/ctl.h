@@ -37,6 +37,7 @@ struct ctl {
     /* The country calling code from tally.conf. 0 if it is not set or no tally.conf was
      * read. */
     unsigned country;
+    uint64_t keep_ms; /* keep-time from tally.conf. 0 if no tally.conf was read. */
     struct ctl_node node;
 };
 
@@ -113,6 +114,7 @@ struct ctl_location {
     char node_name[NODE_NAME_MAX + 1];
     char user[33];
     bool erase_history;
+    uint64_t keep_ms; /* keep-time; 0 if not specified */
     unsigned country; /* 0 if not specified */
     bool peers_gone;  /* there are [peer] sections, and no other node has an address */
     /* path of the API socket for local programs ([programs] in tally.conf); "" if none */

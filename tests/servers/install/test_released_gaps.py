@@ -42,14 +42,13 @@ class ReleasedGaps(ReleasedNodesTest):
                 node.ctl("restore", f"{node.folder}/backup", "--skip", "0")
                 self.assertEqual(self.codes(node), CODES[name])
 
-    def test_a_dismissed_gap_does_not_return_from_a_peer_and_a_learned_one_can_be_dismissed(self):
-        nodes = sender, learner, _ = self.start("learned", *self.addresses)
-        eventually(lambda: sender.ctl("count", "hits", check=False).returncode == 0, 30, "the sender counts")
-        eventually(lambda: all(node.total("hits") == 1 for node in nodes), 30, "the nodes replicate")
-        self.assertEqual({node.name: self.gaps(node) for node in nodes}, GAPS)
-        self.assertEqual({node.name: self.codes(node) for node in nodes}, CODES)
-        learner.ctl("gaps", "--dismiss", dict(self.rows(learner, "gaps", "cause", "id")[1])["restore"])
-        self.assertEqual((self.codes(learner), self.codes(sender)), ([0, 0], CODES["sender"]))
+    def test_an_earlier_dismissal_applies_everywhere_and_a_learned_gap_can_be_dismissed(self):
+        nodes = _, _, dismisser = self.start("learned", *self.addresses)
+        remaining = {"sender": [], "learner": [("join", False)], "dismisser": [("join", True)]}
+        eventually(lambda: {node.name: self.gaps(node) for node in nodes} == remaining, 30, "the restore's gap ends")
+        self.assertEqual([self.codes(node) for node in nodes], [[0, 0]] * 3)
+        dismisser.ctl("gaps", "--dismiss", dict(self.rows(dismisser, "gaps", "cause", "id")[1])["join"])
+        eventually(lambda: not any(map(self.gaps, nodes)), 30, "the join's gap has ended")
 
     def test_a_new_node_keeps_waiting_until_its_sender_has_started(self):
         learner, = self.start("waiting", "learner")

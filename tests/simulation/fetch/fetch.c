@@ -1,6 +1,6 @@
 /* tests/simulation/fetch/fetch.c: `sim --fetch`. Weeks of replacements, rollbacks, late backlogs,
  * expiry, damage and changed limits, each of which may interrupt a fetch. A second cluster then
- * exchanges gaps, through joins, restores and crashes. */
+ * exchanges gaps, through joins, restores, dismissals and crashes. */
 #include "tests/simulation/fetch/world.h"
 
 #include <inttypes.h>
@@ -213,10 +213,13 @@ static void run_gap_event(struct machine *m, struct machine *peer, uint64_t draw
     } else if (draw < 45 && m->view.has_recorded_gaps) {
         machine_restart(m);
         gaps_restore(m);
-    } else if (draw < 75) {
+    } else if (draw < 70) {
         gaps_settle(m);
-    } else if (draw < 85) {
+    } else if (draw < 78) {
+        gaps_dismiss(m);
+    } else if (draw < 87) {
         machine_restart(m);
+        m->gaps.ignores_dismissals = rng_chance(&m->world->rng, 1, 4);
     } else {
         m->is_cut_off = rng_chance(&m->world->rng, 1, 3);
     }
@@ -265,6 +268,7 @@ static void settle(struct world *w)
     w->is_calm = true;
     for (size_t i = 0; i < MACHINES; i++) {
         change_conditions(&w->machine[i], true);
+        w->machine[i].gaps.ignores_dismissals = false;
         if (w->exchanges_gaps)
             gaps_settle(&w->machine[i]);
         for (unsigned stream = 0; stream < w->streams; stream++)
@@ -322,6 +326,7 @@ static void run_cluster(struct world *w, const struct sim_options *options)
         gaps_clear(&w->machine[i]);
     }
     gap_list_clear(&w->final_gaps);
+    gap_list_clear(&w->dismissed_gaps);
 }
 
 /* Gaps get a cluster of their own, because deleting a fetched file ends the gaps in it. */
@@ -349,8 +354,9 @@ static void print(const struct sim_result *sum)
            sum->figure[FETCHED_BLOCKS], sum->figure[CHUNKS]);
     printf("missing      %" PRIu64 " blocks in the end, all declared\n",
            sum->figure[DECLARED_BLOCKS]);
-    printf("gaps         %" PRIu64 " lists stored, %" PRIu64 " crashes in the exchange\n",
-           sum->figure[GAP_LISTS], sum->figure[GAP_CRASHES]);
+    printf("gaps         %" PRIu64 " lists and %" PRIu64 " dismissals stored, %" PRIu64
+           " crashes in the exchange\n",
+           sum->figure[GAP_LISTS], sum->figure[GAP_DISMISSALS], sum->figure[GAP_CRASHES]);
 }
 
 const struct kind kind_fetch = {.option = " --fetch",

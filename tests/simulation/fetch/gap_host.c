@@ -9,6 +9,7 @@
 
 #include "replica/dir/gap_files.h"
 #include "tests/lib/memory_disk.h"
+#include "tests/simulation/broken.h"
 #include "tests/simulation/trace.h"
 
 static struct machine *running;
@@ -37,6 +38,8 @@ int __real_unlink(const char *path), __wrap_unlink(const char *path);
 enum err __wrap_gap_file_load(const char *path, struct gap_list *list);
 enum err __wrap_gap_file_put(const char *path, const struct gap_list *list);
 enum err __wrap_gap_files_add_shared(struct gap_list *list);
+enum err __wrap_gap_files_dismiss(const struct gap_list *gaps);
+void __wrap_gap_files_remove_dismissed(struct gap_list *list);
 void __wrap_gap_link_announce(struct peers *p, uint64_t digest,
                               struct history_handler handler);
 size_t __wrap_gap_link_peers(const struct peers *p, struct gap_peer list[PEERS_MAX]);
@@ -85,8 +88,11 @@ enum err __wrap_gap_file_load(const char *path, struct gap_list *list)
 enum err __wrap_gap_file_put(const char *path, const struct gap_list *list)
 {
     assert(strcmp(path, GAPS_LEARNED_FILE) == 0);
-    if (!survives() || draw_fault(6))
+    if (!survives() || draw_fault(6)) {
+        running->gaps.process.has_failed = true;
         return ERR_FULL;
+    }
+    check_new_learned(running, list);
     trace_name(TRACE_WRITE, path, list->count, 0);
     running->world->figure[GAP_LISTS]++;
     gap_list_clear(&running->gaps.learned);
@@ -97,6 +103,20 @@ enum err __wrap_gap_files_add_shared(struct gap_list *list)
 {
     gaps_add_recorded(running, list);
     return ERR_OK;
+}
+
+enum err __wrap_gap_files_dismiss(const struct gap_list *gaps)
+{
+    if (!survives() || draw_fault(6))
+        return ERR_FULL;
+    trace_name(TRACE_WRITE, GAPS_DISMISSED_FILE, gaps->count, 0);
+    running->world->figure[GAP_DISMISSALS]++;
+    return gap_list_add_all(&running->gaps.dismissed, gaps);
+}
+
+void __wrap_gap_files_remove_dismissed(struct gap_list *list)
+{
+    gap_list_remove_all(list, &running->gaps.dismissed);
 }
 
 /* ---- links ---- */
@@ -122,7 +142,10 @@ size_t __wrap_gap_link_peers(const struct peers *p, struct gap_peer list[PEERS_M
         else if (!draw_fault(2))
             link->digest = peer->gaps.process.digest;
         link->config = (struct peer_config){"n", peer->key.public};
-        list[i] = (struct gap_peer){&link->config, link->digest};
+        list[i] = (struct gap_peer){.config = &link->config,
+                                    .digest = link->digest,
+                                    .is_connected = link->digest != 0,
+                                    .accepts_dismissals = !peer->gaps.ignores_dismissals};
     }
     return MACHINES - 1;
 }
@@ -170,11 +193,16 @@ static void run_turn(struct machine *m)
         .mono_ms = m->world->now.mono_ms};
 
     running = m;
+    process->has_failed = false;
     if (process->digest == 0)
         gap_exchange_start(&process->exchange, lacks_history_since_ms(m));
     pass_fetched(m);
     gap_exchange_turn(&process->exchange, &view);
     running = NULL;
+    if (process->has_failed && !process->has_crashed &&
+        !memory_disk_has(m->gaps.stamps, GAP_STAMP_ARRIVING))
+        broken("machine %zu counts as complete although it cannot store a peer's gaps",
+               machine_index(m));
 }
 
 void gap_host_turn(struct machine *m)
@@ -195,8 +223,17 @@ void gap_host_receive(const struct packet *packet)
 {
     const struct history_handler handler = packet->to->gaps.process.handler;
 
+    running = packet->to;
     handler.receive(handler.arg, &packet->from->key.public,
                     &(struct link_message){packet->type, packet->bytes, packet->len});
+    running = NULL;
+}
+
+void gap_host_dismiss(struct machine *m, const struct gap_list *gaps)
+{
+    running = m;
+    (void)gap_exchange_dismiss(&m->gaps.process.exchange, gaps);
+    running = NULL;
 }
 
 void gap_host_stop(struct machine *m)

@@ -1,8 +1,9 @@
 /* tests/simulation/fetch/gaps.c: A model of the gaps that joins and restores leave, and the promises
- * about those that a machine inherits. */
+ * about those that a machine inherits, and about their dismissals. */
 #include "tests/simulation/fetch/world.h"
 
 #include "replica/dir/gap_files.h"
+#include "replica/disk/listing.h"
 #include "tests/lib/memory_disk.h"
 #include "tests/simulation/broken.h"
 
@@ -19,6 +20,7 @@ void gaps_add_recorded(const struct machine *m, struct gap_list *list)
     must(gap_list_add_all(list, &m->gaps.learned));
     if (pending->cause == GAP_RESTORE)
         must(gap_list_add(list, &restoring));
+    gap_list_remove_all(list, &m->gaps.dismissed);
 }
 
 static void add_fetched(const struct machine *m, struct gap_list *list)
@@ -33,10 +35,20 @@ static void add_fetched(const struct machine *m, struct gap_list *list)
     skips_clear(&skips);
 }
 
+static struct gap_list listed_gaps(const struct machine *m)
+{
+    struct gap_list listed = {0};
+
+    add_fetched(m, &listed);
+    gaps_add_recorded(m, &listed);
+    return listed;
+}
+
 void gaps_clear(struct machine *m)
 {
     gap_list_clear(&m->gaps.own);
     gap_list_clear(&m->gaps.learned);
+    gap_list_clear(&m->gaps.dismissed);
     for (size_t i = 0; i < MACHINES; i++)
         gap_list_clear(&m->gaps.expected[i]);
     memory_disk_free(m->gaps.stamps);
@@ -90,9 +102,10 @@ void gaps_join(struct machine *m)
     }
 }
 
-/* A backup has the lists of gaps, but no stamps. */
+/* A backup has the lists of gaps, but no stamps. It may predate the latest dismissals. */
 void gaps_restore(struct machine *m)
 {
+    m->gaps.dismissed.count = rng_below(&m->world->rng, m->gaps.dismissed.count + 1);
     memory_disk_free(m->gaps.stamps);
     m->gaps.stamps = memory_disk_new();
     set_pending(m, draw_gap(m->world, GAP_RESTORE));
@@ -114,7 +127,52 @@ void gaps_settle(struct machine *m)
     set_pending(m, (struct gap){0});
 }
 
+void gaps_dismiss(struct machine *m)
+{
+    struct gap_list listed = listed_gaps(m);
+    struct world *w = m->world;
+
+    if (listed.count > 0) {
+        const struct gap_list chosen = {
+            .gap = &listed.gap[rng_below(&w->rng, listed.count)], .count = 1};
+
+        must(gap_list_add_all(&w->dismissed_gaps, &chosen));
+        gap_host_dismiss(m, &chosen);
+    }
+    gap_list_clear(&listed);
+}
+
 /* ---- checks ---- */
+
+static bool is_learning(const struct machine *m)
+{
+    static const char prefix[] = IPC_FOLDER "/learns-";
+    struct disk_listing listing;
+    bool found = false;
+
+    must(disk_listing_read(m->gaps.stamps, &listing));
+    for (size_t i = 0; i < listing.count; i++)
+        found |= strncmp(listing.names[i], prefix, sizeof prefix - 1) == 0;
+    disk_listing_free(&listing);
+    return found;
+}
+
+void check_new_learned(const struct machine *m, const struct gap_list *learned)
+{
+    const struct gap_list *before = &m->gaps.learned;
+
+    for (size_t i = 0; i < before->count; i++)
+        if (!gap_list_has(learned, &before->gap[i]) &&
+            !gap_list_has(&m->gaps.dismissed, &before->gap[i]))
+            broken("machine %zu forgets a gap that it has not dismissed",
+                   machine_index(m));
+    for (size_t i = 0; i < learned->count; i++)
+        if (learned->gap[i].cause == GAP_JOIN &&
+            !gap_list_has(before, &learned->gap[i]) && !is_learning(m))
+            broken(
+                "machine %zu stores a join's gap although it is neither new nor restored",
+                machine_index(m));
+}
 
 static void check_final(const struct machine *m)
 {
@@ -133,23 +191,65 @@ static void check_final(const struct machine *m)
 static void check_learned(const struct machine *m, size_t peer)
 {
     const struct gap_list *expected = &m->gaps.expected[peer];
-    struct gap_list known = {0};
+    struct gap_list known = listed_gaps(m);
 
-    gaps_add_recorded(m, &known);
-    add_fetched(m, &known);
     add_fetched(&m->world->machine[peer], &known);
     for (size_t i = 0; i < expected->count; i++)
-        if (!gap_list_has(&known, &expected->gap[i]))
+        if (!gap_list_has(&known, &expected->gap[i]) &&
+            !gap_list_has(&m->world->dismissed_gaps, &expected->gap[i]))
             broken("machine %zu counts as complete without a gap of machine %zu",
                    machine_index(m), peer);
     gap_list_clear(&known);
 }
 
+/* The invariant of gap_exchange.h, for the gaps that the peer lists. */
+static void check_agreement(const struct machine *m, const struct machine *peer,
+                            const struct gap_list *listed)
+{
+    struct gap_list known = listed_gaps(m);
+
+    for (size_t i = 0; i < listed->count; i++) {
+        const struct gap *gap = &listed->gap[i];
+        const bool is_dismissed = gap_list_has(&m->gaps.dismissed, gap);
+
+        if (is_dismissed && !peer->gaps.ignores_dismissals)
+            broken("machine %zu still lists a gap that machine %zu has dismissed",
+                   machine_index(peer), machine_index(m));
+        if (!is_dismissed && gap->cause == GAP_RESTORE && !gap_list_has(&known, gap))
+            broken("machine %zu lacks a restore's gap of machine %zu", machine_index(m),
+                   machine_index(peer));
+    }
+    gap_list_clear(&known);
+}
+
+/* A removal relies on GAP_SYNC_DONE. That concerns the announced list, which may be outdated. */
+static void check_partner(const struct machine *m, const struct gap_partner *partner,
+                          const struct machine *peer)
+{
+    const struct gap_exchange *theirs = &peer->gaps.process.exchange;
+    struct gap_list listed = {0};
+
+    if (gap_partner_sync(partner) == GAP_SYNC_DONE &&
+        partner->announced == theirs->digest &&
+        partner->accepts_dismissals != peer->gaps.ignores_dismissals)
+        check_agreement(m, peer, &theirs->shared);
+    if (m->world->is_calm)
+        listed = listed_gaps(peer);
+    check_agreement(m, peer, &listed);
+    gap_list_clear(&listed);
+}
+
 void check_gaps(const struct machine *m)
 {
     const bool is_waiting = memory_disk_has(m->gaps.stamps, GAP_STAMP_ARRIVING);
+    const struct gap_exchange *x = &m->gaps.process.exchange;
 
     check_final(m);
+    for (size_t i = 0; i < m->gaps.dismissed.count; i++)
+        if (!gap_list_has(&m->world->dismissed_gaps, &m->gaps.dismissed.gap[i]))
+            broken("machine %zu has ended a gap that nobody dismissed", machine_index(m));
+    for (size_t i = 0; i < x->partners; i++)
+        check_partner(m, &x->partner[i], &m->world->machine[i + (i >= machine_index(m))]);
     if (is_waiting && m->world->is_calm)
         broken("machine %zu never stops waiting for gaps", machine_index(m));
     /* A node does not wait for a peer that has never announced a digest. */

@@ -16,7 +16,15 @@
 #define DAY_MS      UINT64_C(86400000)
 #define AMPLE_BYTES (UINT64_C(100) << 30)
 enum { MACHINES = 4, STREAMS = 128, STREAM_BLOCKS = 96, PACKETS = 64, BLOCK_BYTES = 320 };
-enum { ADOPTIONS, CHUNKS, FETCHED_BLOCKS, DECLARED_BLOCKS, GAP_LISTS, GAP_CRASHES };
+enum {
+    ADOPTIONS,
+    CHUNKS,
+    FETCHED_BLOCKS,
+    DECLARED_BLOCKS,
+    GAP_LISTS,
+    GAP_DISMISSALS,
+    GAP_CRASHES
+};
 
 struct written_stream {
     struct key_pair key;
@@ -48,13 +56,15 @@ struct gap_process {
         uint64_t digest;
     } link[MACHINES];
     bool has_crashed;
+    bool has_failed; /* to store a list, in this turn */
 };
 
 struct machine_gaps {
     struct gap_process process;
     struct disk *stamps;
-    struct gap_list own, learned;
-    struct gap pending; /* of its last join or restore; empty once final or closed */
+    struct gap_list own, learned, dismissed;
+    bool ignores_dismissals; /* of its peers, as version 0.9.0 does */
+    struct gap pending;      /* of its last join or restore; empty once final or closed */
     struct gap_list expected[MACHINES]; /* what it must learn from each peer */
     bool has_heard[MACHINES]; /* a digest, in a whole turn since its join or restore */
 };
@@ -98,6 +108,7 @@ struct world {
     const struct machine *sender; /* of the message that is being handled, or NULL */
     bool is_calm, exchanges_gaps;
     struct gap_list final_gaps;
+    struct gap_list dismissed_gaps; /* by the operator, at any machine */
     uint64_t *figure;
 };
 
@@ -146,11 +157,13 @@ void check_complete(struct world *w);
 /* Runs one turn of the exchange. After a crash, it restarts the machine and tries again. */
 void gap_host_turn(struct machine *m);
 void gap_host_receive(const struct packet *packet);
+/* The operator's command, which may fail. */
+void gap_host_dismiss(struct machine *m, const struct gap_list *gaps);
 void gap_host_stop(struct machine *m);
 
 /* ---- gaps.c ---- */
 
-/* Adds the machine's own and learned gaps, as its files have them. */
+/* Adds the machine's own and learned gaps, as its files have them, and removes the dismissed ones. */
 void gaps_add_recorded(const struct machine *m, struct gap_list *list);
 void gaps_clear(struct machine *m);
 /* Call these between the machine's start and its first turn. */
@@ -158,7 +171,12 @@ void gaps_join(struct machine *m);
 void gaps_restore(struct machine *m);
 /* Closes the pending gap, or makes it final. */
 void gaps_settle(struct machine *m);
-/* Each inherited gap is final, and a machine that lacks a peer's gap says that it is waiting. */
+/* Dismisses one of the gaps that the machine lists. */
+void gaps_dismiss(struct machine *m);
+/* Checks the list that is about to replace the machine's learned gaps. */
+void check_new_learned(const struct machine *m, const struct gap_list *learned);
+/* Each inherited gap is final, and a machine that lacks a peer's gap says that it is waiting. Once
+ * the faults have ended, all machines agree on the restores' gaps and on the dismissals. */
 void check_gaps(const struct machine *m);
 
 #endif

@@ -56,6 +56,8 @@ def covers(gaps: list[dict], wanted: list[dict]) -> bool:
 
 
 class Company:
+    may_begin_with_release = True
+
     def __init__(self, test: FetchTest, seed: int) -> None:
         self.test, self.clock, self.random = test, test.clock, random.Random(seed)
         self.ledger: list[Call] = []  # without the calls that --drop has set aside
@@ -63,11 +65,12 @@ class Company:
         self.excused: dict[FetchingNode, set[Call]] = {}  # the lost calls of which a node need not warn
         self.snapshots: list[Snapshot] = []
         self.first_day = self.complete_from = self.today()
+        self.is_trimmed = False  # by the restore of a backup without history
         self.story: list[str] = []
         self.verdicts: Counter[str] = Counter()
         draw = self.random.random()
         release = WITH_MERGES if draw < 0.3 else WITH_PREFIXES if draw < 0.5 else None
-        self.members = [self.machine(programs_of(release) if release else BIN)]
+        self.members = [self.machine(programs_of(release) if release and self.may_begin_with_release else BIN)]
 
     def today(self) -> int:
         return self.clock.now() // DAY
@@ -128,6 +131,11 @@ class Company:
     def usable_snapshots(self) -> list[Snapshot]:
         return [each for each in self.snapshots if each.members == self.members]
 
+    def restore_from(self, snapshot: Snapshot, keeps_old: bool) -> None:
+        snapshot.node.restore(snapshot.backup, keeps_old)
+        snapshot.node.start()
+        self.is_trimmed |= not snapshot.has_history
+
     # Events
 
     def busy_weeks(self) -> None:
@@ -180,14 +188,13 @@ class Company:
         node, keeps_old = snapshot.node, by_backup and self.random.random() < 0.6
         made = self.make_unreplicated_call(node) if self.random.random() < 0.5 else node.kill()
         if made:
-            for each in self.others(node) if keeps_old else self.members:
+            for each in [] if keeps_old else self.members:
                 self.excused[each].add(made)
             for other in self.others(node):
                 other.start()
-            self.snapshots = []  # They predate the only record of this loss.
+            self.snapshots = []  # They predate every record of this loss.
         if by_backup:
-            node.restore(snapshot.backup, keeps_old)
-            node.start()
+            self.restore_from(snapshot, keeps_old)
         else:
             node.roll_back(snapshot.image)
         self.check_losses(node)
@@ -209,8 +216,7 @@ class Company:
         node.kill()
         self.lost.update(self.ledger[snapshot.calls:])
         self.excused[node], self.snapshots = set(snapshot.excused), []
-        node.restore(snapshot.backup, self.random.random() < 0.3)
-        node.start()
+        self.restore_from(snapshot, self.random.random() < 0.3)
         if gone := [each.name for each in snapshot.members if each is not node]:
             node.ctl("cluster", "remove", "--force", *gone)
         self.complete_from = self.today() + 1
@@ -224,7 +230,9 @@ class Company:
         for gap in lasting_gaps(node)[:1]:
             node.ctl("gaps", "--dismiss", gap["id"])
             days = range((gap["since_ms"] or 0) // 1000 // DAY, gap["until_ms"] // 1000 // DAY + 1)
-            self.excused[node] |= {each for each in self.lost if each.time // DAY in days and gap["cause"] != "join"}
+            ended = {each for each in self.lost if each.time // DAY in days and gap["cause"] != "join"}
+            for member in self.members:
+                self.excused[member] |= ended
             assert gap["id"] not in [each["id"] for each in lasting_gaps(node)]
 
     def possible_events(self) -> list:

@@ -1,6 +1,6 @@
 /* replica/ctl/lib/history/gap_entries.h: Lists the lasting gaps of a node as the operator sees them,
- * for `tallyctl gaps` and `cluster join`. A join or a restore may record a line for each name, and
- * those lines form one entry. So do the lines that several members have passed on for one removal. */
+ * for `tallyctl gaps` and `cluster join`. One loss is one entry, although a join or a restore may record
+ * a line and a note for each name, and each member records a line for a removal. */
 #ifndef REPLICA_CTL_LIB_HISTORY_GAP_ENTRIES_H
 #define REPLICA_CTL_LIB_HISTORY_GAP_ENTRIES_H
 #include "replica/history/reader/completeness.h"
@@ -12,7 +12,8 @@ enum { GAP_ID_SIZE = 8 + 1 };
 struct gap_entry {
     char id[GAP_ID_SIZE]; /* a hash of the entry, so it changes if the gap grows */
     struct shortfall shortfall;
-    struct gap_list lines; /* empty if no names are known to be spared */
+    struct gap_list lines;       /* empty if no names are known to be spared */
+    struct unmerged_notes notes; /* that declare the gap to all nodes */
 };
 
 /* Zero-initialize it. */
@@ -25,6 +26,14 @@ struct gap_entries {
  * Call gap_entries_clear() in any case. Returns false after printing an error. */
 bool gap_entries_find(const struct history_extent *log, const char *node_name,
                       struct gap_entries *entries);
+/* As above, but finds only what a dismissal of this id ends: one entry, or none. That may be the part
+ * of an entry that had the id before more lines arrived, or in version 0.9.0. */
+bool gap_entries_find_id(const struct history_extent *log, const char *node_name,
+                         const char *id, struct gap_entries *entries);
+/* Removes the entries that only concern expired history. That includes blocks from before
+ * keep_since_ms, which the node's peers have expired. */
+void gap_entries_remove_expired(struct gap_entries *entries,
+                                const struct history_extent *log, uint64_t keep_since_ms);
 void gap_entries_clear(struct gap_entries *entries);
 
 /* Returns false if the gap concerns only counters, limits and notes. */

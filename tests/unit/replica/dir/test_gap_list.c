@@ -66,3 +66,27 @@ Test(gap_list, the_longest_list_fits_its_file)
     cr_expect_eq(list.count, GAP_LIST_MAX);
     free(text);
 }
+
+Test(gap_list, a_dismissed_note_ends_only_the_lines_of_the_same_calls)
+{
+    static const char dismissed[] =
+        "join 5 9 quota minutes\njoin 5 20 quota *\nrestore 30 40 * *\n";
+    static const struct {
+        struct gap gap;
+        bool is_dismissed;
+    } cases[] = {
+        {{GAP_JOIN, 7, 9, "quota", "minutes"}, true},
+        {{GAP_RESTORE, 5, 20, "*", "*"}, true},
+        {{GAP_RESTORE, 30, 40, "*", "*"}, true},
+        {{GAP_JOIN, 5, 8, "quota", "minutes"}, false},
+        {{GAP_JOIN, 5, 9, "quota", "prepaid"}, false},
+        {{GAP_JOIN, 5, 9, "counter", "minutes"}, false},
+        {{GAP_DOWN, 5, 20, "*", "*"}, false},
+        {{GAP_RESTORE, 29, 40, "*", "*"}, false},
+    };
+
+    cr_assert_eq(gap_list_parse(&list, dismissed, strlen(dismissed)), ERR_OK);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        cr_expect_eq(gap_list_dismisses(&list, &cases[i].gap), cases[i].is_dismissed,
+                     "case %zu", i);
+}

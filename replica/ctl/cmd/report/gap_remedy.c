@@ -1,0 +1,173 @@
+#include "replica/ctl/cmd/report/gap_remedy.h"
+
+#include <glob.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/rules/phone_terms.h"
+#include "replica/cluster/join.h"
+#include "replica/ctl/lib/shell_command.h"
+#include "replica/dir/gap_files.h"
+#include "replica/history/event.h"
+#include "replica/output/out.h"
+
+/* ---- causes ---- */
+
+/* The history may have some or all of a gap's calls, from a peer or from an earlier merge. */
+#define BILL_ONCE ". Bill only the calls that tallyctl statement does not list"
+
+static struct gap_remedy remedy_of_note(enum unmerged_cause cause)
+{
+    static const char *const remedies[UNMERGED_CAUSES] = {
+        [UNMERGED_MERGING] =
+            "Complete the merge at that node, with " CLUSTER_JOIN_MERGE_COMMAND
+            ". If that machine is lost, find its calls in Asterisk's CDRs" BILL_ONCE,
+        [UNMERGED_LOST] =
+            "The merged log lacked these calls: find them in Asterisk's CDRs" BILL_ONCE,
+        [UNMERGED_LEFT] =
+            "Find the calls of that time in old/ in that node's state directory" BILL_ONCE};
+
+    return (struct gap_remedy){"unmerged", remedies[cause], true};
+}
+
+struct gap_remedy gap_remedy_of(const struct gap_entry *e)
+{
+    const struct shortfall *s = &e->shortfall;
+
+    switch (s->cause) {
+    case SHORTFALL_DOWN:
+        return (struct gap_remedy){
+            outage_reason_name(s->reason),
+            s->reason == OUTAGE_PEER_REMOVED
+                ? "Check the CDRs of the Asterisk that used the removed node" BILL_ONCE
+                : "Check Asterisk's CDRs for calls that passed unrecorded",
+            true};
+    case SHORTFALL_JOIN:
+        return (struct gap_remedy){
+            "join",
+            gap_entry_affects_bills(e)
+                ? "Unless these were test calls, find them in old/ in the joining node's state "
+                  "directory, or in Asterisk's CDRs, for the time that the report warns of" BILL_ONCE
+                : "This gap does not affect bills. If you need the history of these names, read "
+                  "it from merged-*/ or old/ in the joining node's state directory",
+            true};
+    case SHORTFALL_RESTORE:
+        return (struct gap_remedy){
+            "restore",
+            "Find the calls of that time in the restored node's former state directory, "
+            "or in Asterisk's CDRs. A peer may have returned them" BILL_ONCE,
+            true};
+    case SHORTFALL_UNMERGED:
+        return remedy_of_note(s->note.gap.cause);
+    case SHORTFALL_MERGING:
+        return (struct gap_remedy){
+            "merging",
+            "This node's merge is unfinished. To complete it, run: " CLUSTER_JOIN_MERGE_COMMAND,
+            false};
+    case SHORTFALL_GAPS_ARRIVING:
+        return (struct gap_remedy){
+            "gaps_arriving",
+            "A peer has not sent its list of gaps. If that lasts, run tallyctl gaps at the "
+            "other nodes: one has a damaged list, or waits for a peer after a restore. Otherwise this "
+            "node cannot store the list, and its log says why",
+            false};
+    case SHORTFALL_LOG_MISSING:
+        return (struct gap_remedy){
+            "missing_blocks",
+            "The log lacks blocks. Unless tallyctl status shows that they are arriving, "
+            "report that time from another node or a backup",
+            false};
+    case SHORTFALL_LOG_UNREADABLE:
+        return (struct gap_remedy){
+            "unreadable_log",
+            "A file of the log or the archive cannot be read: run tallyctl fsck", false};
+    default:
+        return (struct gap_remedy){
+            "unreadable_gaps",
+            "A list of gaps in the state directory is damaged: correct or delete it",
+            false};
+    }
+}
+
+/* ---- commands ---- */
+
+/* A call may count in several quotas, and one statement is enough to find it. */
+static const char *choose_quota(const struct gap_list *lines)
+{
+    const char *minutes = term_specs[TERM_MINUTES].quota, *first = NULL;
+
+    for (size_t i = 0; i < lines->count; i++) {
+        const struct gap *line = &lines->gap[i];
+
+        if (event_kind_bit(line->kind) != 1U << EVENT_QUOTA ||
+            strcmp(line->name, GAP_ANY) == 0)
+            continue;
+        if (first == NULL || strcmp(line->name, minutes) == 0)
+            first = line->name;
+    }
+    return first != NULL ? first : minutes;
+}
+
+static void append_time(char *command, size_t size, const char *option, uint64_t ms)
+{
+    char time[CTL_TIME_SIZE];
+
+    ctl_format_time(ms, time);
+    shell_append(command, size, option);
+    shell_append(command, size, time);
+}
+
+static void add_command(json_t *commands, const struct gap_entry *e, const char *dir)
+{
+    char command[4 * PATH_MAX + 512] = "tallyctl -d ";
+
+    shell_append_word(command, sizeof command, dir);
+    if (gap_entry_affects_bills(e)) {
+        shell_append(command, sizeof command, " statement ");
+        shell_append_word(command, sizeof command, choose_quota(&e->lines));
+    } else {
+        shell_append(command, sizeof command, " log --all");
+    }
+    if (e->shortfall.since_ms != 0)
+        append_time(command, sizeof command, " --since ", e->shortfall.since_ms);
+    append_time(command, sizeof command, " --until ", e->shortfall.until_ms);
+    json_array_append_new(commands, json_string(command));
+}
+
+static void add_merged_logs(json_t *commands, const struct gap_entry *e,
+                            const char *state_dir)
+{
+    char dir[2 * PATH_MAX];
+    glob_t merged;
+
+    if (glob(CLUSTER_JOIN_MERGED_PREFIX "*", GLOB_ONLYDIR, NULL, &merged) != 0)
+        return;
+    for (size_t i = 0; i < merged.gl_pathc; i++) {
+        snprintf(dir, sizeof dir, "%s/%s", state_dir, merged.gl_pathv[i]);
+        add_command(commands, e, dir);
+    }
+    globfree(&merged);
+}
+
+json_t *gap_remedy_commands(const struct gap_entry *e)
+{
+    const enum shortfall_cause cause = e->shortfall.cause;
+    const bool has_former_log = cause == SHORTFALL_JOIN || cause == SHORTFALL_RESTORE;
+    char state_dir[PATH_MAX], dir[PATH_MAX];
+    json_t *commands = json_array();
+
+    if (e->shortfall.is_inherited || e->lines.count == 0 ||
+        getcwd(state_dir, sizeof state_dir) == NULL)
+        return commands;
+    for (unsigned next = 0;
+         has_former_log &&
+         gap_next_old_dir(state_dir, cause == SHORTFALL_RESTORE, &next, dir);)
+        add_command(commands, e, dir);
+    /* The calls of a merged log are in the node's own. */
+    if (cause == SHORTFALL_JOIN && !gap_entry_affects_bills(e))
+        add_merged_logs(commands, e, state_dir);
+    else
+        add_command(commands, e, state_dir);
+    return commands;
+}

@@ -1,0 +1,16 @@
+/* replica/ctl/cmd/report/gap_remedy.h: Says what the operator can do about a gap. */
+#ifndef REPLICA_CTL_CMD_REPORT_GAP_REMEDY_H
+#define REPLICA_CTL_CMD_REPORT_GAP_REMEDY_H
+#include "replica/ctl/lib/history/gap_entries.h"
+
+struct gap_remedy {
+    const char *cause, *text;
+    bool is_dismissible;
+};
+struct gap_remedy gap_remedy_of(const struct gap_entry *e);
+
+/* Returns a new array of the commands that list the usage of the gap's time: first from each former
+ * log that may have it, then from the working directory. It is empty for another node's gap. */
+json_t *gap_remedy_commands(const struct gap_entry *e);
+
+#endif
