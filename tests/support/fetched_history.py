@@ -37,6 +37,8 @@ class Bill(NamedTuple):
 
 
 class FetchingNode(TimedNode):
+    runs_etcd = False
+
     def __init__(self, folder: str, name: str, host: Host | None) -> None:
         self.log_settings, self.peer_sections = {"segment_size": "1m", "keep_time": "70d"}, ""
         self.metrics_port = free_port()
@@ -45,7 +47,8 @@ class FetchingNode(TimedNode):
     def configure(self, **log: str) -> None:
         """Changes settings of [log], whose names have underscores here."""
         self.log_settings |= log
-        self.more = (f"[etcd]\nendpoint = none\n[metrics]\nlisten = 127.0.0.1:{self.metrics_port}\n[log]\n" +
+        self.more = ("[etcd]\nendpoint = none\n" * (not self.runs_etcd) +
+                     f"[metrics]\nlisten = 127.0.0.1:{self.metrics_port}\n[log]\n" +
                      "".join(f"{name.replace('_', '-')} = {value}\n" for name, value in self.log_settings.items()) +
                      self.peer_sections)
         self.write_conf()
@@ -108,6 +111,8 @@ class FetchingNode(TimedNode):
 class FetchTest(ServerTest):
     """All nodes share one clock, which begins at 09:00 on the second of November."""
 
+    runs_etcd = False
+
     def setUp(self) -> None:
         super().setUp()
         self.clock = ShiftedClock(self, NOVEMBER + DAY + 9 * HOUR)
@@ -124,6 +129,7 @@ class FetchTest(ServerTest):
         number = len(self.nodes)
         node = FetchingNode(os.path.join(self.folder, str(number)), name, self.net and self.net.hosts[number])
         node.env, node.programs, node.state = self.env, programs, os.path.join(disk or node.folder, "state")
+        node.runs_etcd = self.runs_etcd
         node.configure(**log)
         self.nodes.append(node)
         return node
