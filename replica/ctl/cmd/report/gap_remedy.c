@@ -92,21 +92,28 @@ struct gap_remedy gap_remedy_of(const struct gap_entry *e)
 
 /* ---- commands ---- */
 
-/* A call may count in several quotas, and one statement is enough to find it. */
-static const char *choose_quota(const struct gap_list *lines)
+/* Returns the quota to itemize for a line, or NULL if the line concerns none. A line for all names gets
+ * the quota of the outbound rules. */
+static const char *quota_of(const struct gap *line)
 {
-    const char *minutes = term_specs[TERM_MINUTES].quota, *first = NULL;
+    const unsigned kind = event_kind_bit(line->kind);
 
-    for (size_t i = 0; i < lines->count; i++) {
-        const struct gap *line = &lines->gap[i];
+    if (kind != 0 && kind != 1U << EVENT_QUOTA)
+        return NULL;
+    return strcmp(line->name, GAP_ANY) == 0 ? term_specs[TERM_MINUTES].quota : line->name;
+}
 
-        if (event_kind_bit(line->kind) != 1U << EVENT_QUOTA ||
-            strcmp(line->name, GAP_ANY) == 0)
-            continue;
-        if (first == NULL || strcmp(line->name, minutes) == 0)
-            first = line->name;
+static bool is_first_of_quota(const struct gap_list *lines, size_t index)
+{
+    const char *quota = quota_of(&lines->gap[index]);
+
+    for (size_t i = 0; i < index && quota != NULL; i++) {
+        const char *earlier = quota_of(&lines->gap[i]);
+
+        if (earlier != NULL && strcmp(earlier, quota) == 0)
+            return false;
     }
-    return first != NULL ? first : minutes;
+    return quota != NULL;
 }
 
 static void append_time(char *command, size_t size, const char *option, uint64_t ms)
@@ -118,14 +125,16 @@ static void append_time(char *command, size_t size, const char *option, uint64_t
     shell_append(command, size, time);
 }
 
-static void add_command(json_t *commands, const struct gap_entry *e, const char *dir)
+/* If `quota` is NULL, the command lists all kinds of data. */
+static void add_command(json_t *commands, const struct gap_entry *e, const char *dir,
+                        const char *quota)
 {
     char command[4 * PATH_MAX + 512] = "tallyctl -d ";
 
     shell_append_word(command, sizeof command, dir);
-    if (gap_entry_affects_bills(e)) {
+    if (quota != NULL) {
         shell_append(command, sizeof command, " statement ");
-        shell_append_word(command, sizeof command, choose_quota(&e->lines));
+        shell_append_word(command, sizeof command, quota);
     } else {
         shell_append(command, sizeof command, " log --all");
     }
@@ -133,6 +142,15 @@ static void add_command(json_t *commands, const struct gap_entry *e, const char 
         append_time(command, sizeof command, " --since ", e->shortfall.since_ms);
     append_time(command, sizeof command, " --until ", e->shortfall.until_ms);
     json_array_append_new(commands, json_string(command));
+}
+
+static void add_commands(json_t *commands, const struct gap_entry *e, const char *dir)
+{
+    if (!gap_entry_affects_bills(e))
+        add_command(commands, e, dir, NULL);
+    for (size_t i = 0; i < e->lines.count; i++)
+        if (is_first_of_quota(&e->lines, i))
+            add_command(commands, e, dir, quota_of(&e->lines.gap[i]));
 }
 
 static void add_merged_logs(json_t *commands, const struct gap_entry *e,
@@ -145,7 +163,7 @@ static void add_merged_logs(json_t *commands, const struct gap_entry *e,
         return;
     for (size_t i = 0; i < merged.gl_pathc; i++) {
         snprintf(dir, sizeof dir, "%s/%s", state_dir, merged.gl_pathv[i]);
-        add_command(commands, e, dir);
+        add_commands(commands, e, dir);
     }
     globfree(&merged);
 }
@@ -163,11 +181,20 @@ json_t *gap_remedy_commands(const struct gap_entry *e)
     for (unsigned next = 0;
          has_former_log &&
          gap_next_old_dir(state_dir, cause == SHORTFALL_RESTORE, &next, dir);)
-        add_command(commands, e, dir);
+        add_commands(commands, e, dir);
     /* The calls of a merged log are in the node's own. */
     if (cause == SHORTFALL_JOIN && !gap_entry_affects_bills(e))
         add_merged_logs(commands, e, state_dir);
     else
-        add_command(commands, e, state_dir);
+        add_commands(commands, e, state_dir);
     return commands;
+}
+
+const char *gap_remedy_introduction(const struct gap_entry *e)
+{
+    for (size_t i = 0; i < e->lines.count; i++)
+        if (quota_of(&e->lines.gap[i]) != NULL &&
+            strcmp(e->lines.gap[i].name, GAP_ANY) == 0)
+            return "To list that time, for each quota that you bill, run:";
+    return "To list that time, run:";
 }

@@ -12,5 +12,7 @@ struct gap_remedy gap_remedy_of(const struct gap_entry *e);
 /* Returns a new array of the commands that list the usage of the gap's time: first from each former
  * log that may have it, then from the working directory. It is empty for another node's gap. */
 json_t *gap_remedy_commands(const struct gap_entry *e);
+/* Returns the words that precede those commands. */
+const char *gap_remedy_introduction(const struct gap_entry *e);
 
 #endif
