@@ -94,7 +94,8 @@ void gap_files_remove_dismissed(struct gap_list *list)
     for (size_t i = list->count; i-- > 0;) {
         const struct gap gap = as_dismissed(list->gap[i]);
 
-        if (gap_list_dismisses(&dismissed, &gap))
+        if (gap_list_dismisses(&dismissed, &gap) ||
+            gap_is_set_aside_from(&gap, &dismissed))
             gap_list_remove(list, i);
     }
     gap_list_clear(&dismissed);
@@ -135,6 +136,14 @@ enum err gap_files_set_restores_aside(void)
     gap_list_clear(&own);
     gap_list_clear(&dismissed);
     return err;
+}
+
+bool gap_is_set_aside_from(const struct gap *gap, const struct gap_list *list)
+{
+    struct gap restore = *gap;
+
+    restore.cause = GAP_RESTORE;
+    return gap->cause == GAP_JOIN && gap_list_has(list, &restore);
 }
 
 uint64_t gap_stamp_read(const char *path)

@@ -68,6 +68,19 @@ class Restores(GapsTest):
         self.assertIn("from the beginning", office.ctl("cluster", "remove", clone.name).stdout)
         self.assert_complete(office)
 
+    def test_a_lost_call_stays_one_gap_when_its_node_joins_again_without_its_log(self):
+        office, branch = self.pair()
+        gap = self.lose_call(branch, office)
+        office.ctl("cluster", "remove", branch.name)
+        branch.join_cluster_of(office, "--drop")
+        self.end_period(office, branch)
+        eventually(lambda: [each["id"] for each in gaps(branch)] == [gap["id"]], 30, "the loss is one entry")
+        self.assert_gap(branch)
+        dismiss(office, "restore")
+        for node in office, branch:
+            self.wait_complete(node)
+        self.assertEqual(gaps(branch), [])
+
 
 class Removals(GapsTest):
     def test_a_removal_is_one_gap_and_a_member_that_was_down_needs_one_more_dismissal(self):
