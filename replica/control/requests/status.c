@@ -445,11 +445,39 @@ static bool redact_names(const struct control_view *view, json_t *status)
     return failed == 0;
 }
 
+static json_t *json_last_backup(void)
+{
+    const uint64_t made_ms = last_backup_read().made_ms;
+
+    return made_ms != 0 ? control_json_u64(made_ms) : json_null();
+}
+
 static json_t *json_notices(const json_t *status, uint64_t now_ms)
 {
     return json_pack("[o*, o*, o*, o*]", history_fetch_notice(status),
                      notice_of_history(status), notice_of_last_month(status, now_ms),
                      notice_of_backup(last_backup_read(), now_ms));
+}
+
+/* Returns the warnings about the names that the token may read. A warning about a dialplan
+ * line may quote any name, so it needs the pattern *, which alone matches the empty name. */
+static json_t *json_visible_warnings(const struct control_view *view,
+                                     const json_t *status)
+{
+    json_t *visible = json_array(), *each;
+    const char *next;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "warnings"), i, each)
+    {
+        const char *name = json_get_text(each, "name", "");
+
+        if (!name_valid(name, strlen(name)))
+            name = "";
+        if (token_may_list(view, name, strlen(name), &next))
+            json_array_append(visible, each);
+    }
+    return visible;
 }
 
 /* Adds the node's health as tallyctl status judges it. Returns false if out of memory. */
@@ -470,8 +498,11 @@ static bool add_health(const struct control_view *view, json_t *response)
     failed = json_object_update(response, health) |
              json_object_set_new(response, "time_ms", control_json_u64(host.now_ms));
     if (view->token->reads_nodes)
-        failed |=
-            json_object_set_new(response, "notices", json_notices(status, host.now_ms));
+        failed |= json_object_update_new(
+            response,
+            json_pack("{s:o, s:o, s:o}", "notices", json_notices(status, host.now_ms),
+                      "recent_warnings", json_visible_warnings(view, status),
+                      "last_backup_ms", json_last_backup()));
     json_decref(health);
     json_decref(peers);
     json_decref(status);
