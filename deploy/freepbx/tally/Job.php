@@ -7,7 +7,7 @@ namespace FreePBX\modules\Tally;
 use Symfony\Component\Console\Input\InputInterface;
 use Symfony\Component\Console\Output\OutputInterface;
 
-/** Updates the dashboard every 15 minutes. */
+/** Runs `tallyctl doctor` for the dashboard every 15 minutes. */
 class Job implements \FreePBX\Job\TaskInterface
 {
     public static function run(InputInterface $input, OutputInterface $output): bool

@@ -16,6 +16,7 @@ class Tally extends \FreePBX_Helpers implements \BMO
     public $FreePBX;
     private ?Tally\Pbx $pbx = null;
     private ?Tally\BulkHandler $bulk = null;
+    private ?Tally\MainPage $mainPage = null;
 
     public function __construct(?object $freepbx = null)
     {
@@ -27,9 +28,22 @@ class Tally extends \FreePBX_Helpers implements \BMO
         return $this->pbx ??= new Tally\Pbx($this->FreePBX, $this);
     }
 
+    public function mainPage(): Tally\MainPage
+    {
+        return $this->mainPage ??= new Tally\MainPage($this->pbx());
+    }
+
+    /** FreePBX calls this after it has rendered a page of the module. */
+    public function getActionBar(): array
+    {
+        return $this->mainPage()->actionBar();
+    }
+
     public function install(): void
     {
         $this->FreePBX->Job->addClass('tally', 'doctor', Tally\Job::class, '*/15 * * * *');
+        // FreePBX runs its jobs one after another, by their last argument. Others have 100, and may take long.
+        $this->FreePBX->Job->addClass('tally', 'minute', Tally\MinuteJob::class, '* * * * *', 30, true, 10);
     }
 
     public function uninstall(): void
@@ -63,10 +77,20 @@ class Tally extends \FreePBX_Helpers implements \BMO
         $this->pbx()->attempt('check the setup', fn () => (new Tally\Dashboard($this->pbx()))->update());
     }
 
+    public function runEveryMinute(): void
+    {
+        $this->refreshDashboard();
+    }
+
+    private function refreshDashboard(): void
+    {
+        $this->pbx()->attempt('update the dashboard', fn () => (new Tally\Dashboard($this->pbx()))->refresh());
+    }
+
     /** @return string[] */
     public static function myConfigPageInits(): array
     {
-        return ['extensions', 'users', 'trunks', 'routing'];
+        return ['extensions', 'users', 'trunks', 'routing', 'index'];
     }
 
     public function doConfigPageInit(string $page): void
@@ -80,6 +104,8 @@ class Tally extends \FreePBX_Helpers implements \BMO
         } elseif ($page === 'extensions' || $page === 'users') {
             // FreePBX saves the extension at the position 5, and redirects after the last position.
             $GLOBALS['currentcomponent']->addprocessfunc('tally_save_extension', 9);
+        } elseif ($page === 'index') {
+            $this->refreshDashboard();
         }
     }
 
@@ -105,6 +131,8 @@ class Tally extends \FreePBX_Helpers implements \BMO
     {
         if (!$isEdit) {
             $this->pbx()->attempt('forget the extension', fn () => $this->pbx()->settings->forget("$extension"));
+            $this->pbx()->attempt('record the deletion', fn () => (new Tally\Leftovers($this->pbx()))
+                ->recordDeletion($this->pbx()->phone("$extension")));
         }
     }
 

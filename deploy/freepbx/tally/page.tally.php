@@ -4,7 +4,5 @@
 
 declare(strict_types=1);
 
-use FreePBX\modules\Tally\MainPage;
-
 defined('FREEPBX_IS_AUTH') or exit;
-echo (new MainPage(FreePBX::Tally()->pbx()))->respond();
+echo FreePBX::Tally()->mainPage()->respond();

@@ -55,7 +55,7 @@ const ruleRow = ({title, value, detail}) => element("li", {}, element(
 
 /** @param {Phone} phone */
 export function showRules(phone) {
-    const prepaid = {yes: "Yes", no: "No"}[phone.terms && phone.terms.prepaid];
+    const prepaid = phone.isPrepaid ? "Yes" : {yes: "Yes", no: "No"}[phone.terms && phone.terms.prepaid];
     const rules = [...Object.keys(TITLES).map(name => allowanceRule(phone, name)),
                    prepaid && {title: "Prepaid", value: prepaid, detail: ""}].filter(Boolean);
 

@@ -4,6 +4,7 @@ import {nodeTimeMs, request, session} from "./api.js";
 import {loadBill} from "./bill.js";
 import {loadCounters} from "./counters.js";
 import {$, formatTime, onSubmit, refresh, setText, showError, urlOptions, warn} from "./dom.js";
+import {adaptToProxy, freepbxFacts} from "./freepbx.js";
 import {loadHistory} from "./history.js";
 import {loadNotes, loadSwitches} from "./notes.js";
 import {loadOverview, showStatus} from "./overview.js";
@@ -18,7 +19,6 @@ import {loadVotes} from "./votes.js";
 const SCAN_MS = 10000; // interval for the views that make the node scan a table
 const TABS_PER_ROW = 6; // on a narrow screen
 const SCAN_PAUSE = 20; // After a slow scan, the pause is this many times as long as the scan.
-const FREEPBX_PROXY = "/modules/tally/console/index.php/"; // the path of the console in the FreePBX module
 
 /**
  * A view that is not live shows when it was loaded. One without `pollMs` reads the log, which is so costly that only
@@ -109,10 +109,11 @@ async function signIn(secret) {
     session.secret = secret;
     session.token = await request("GET", "token");
     const {node, nodes} = await request("GET", "status");
+    const {user = session.token.name} = await freepbxFacts();
     await hideIrrelevant(Boolean(nodes));
     sessionStorage.setItem("token", secret);
     $("#secret").value = "";
-    $("#identity").textContent = `${session.token.name} at ${node}`;
+    $("#identity").textContent = `${user} at ${node}`;
     for (const button of document.querySelectorAll(".writes"))
         button.toggleAttribute("hidden", session.token.write.length === 0);
     for (const each of document.querySelectorAll(".needs-history"))
@@ -168,11 +169,7 @@ $("#warning button").onclick = () => warn("");
 addEventListener("hashchange", () => showError($("#switch-failure"), ""));
 onSubmit($("#sign-in form"), () => signIn($("#secret").value.trim()));
 $("#sign-out").onclick = () => signOut("");
-// Behind the module's proxy, the login belongs to FreePBX, and the user has no token to sign in with.
-if (location.pathname.endsWith(FREEPBX_PROXY)) {
-    $("#sign-out").textContent = "Back to FreePBX";
-    $("#sign-out").onclick = () => location.assign(location.pathname.replace(FREEPBX_PROXY, "/config.php"));
-}
+adaptToProxy();
 session.onRejected = () => sessionStorage.removeItem("token");
 
 const saved = sessionStorage.getItem("token");

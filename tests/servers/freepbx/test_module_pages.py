@@ -6,32 +6,13 @@ import re
 import signal
 import time
 
-from support.freepbx.machine import DISABLED, STATE, Browser, Machine
-from support.harness import ServerTest, assert_latency
+from support.freepbx.machine import DISABLED, STATE, Browser
+from support.freepbx.module_test import EXTENSION, ModuleTest
+from support.harness import assert_latency
 from support.phones import describe, lock, locked
 
-EXTENSION = "extensions&extdisplay=101"
 INCLUDES = "#tryinclude /etc/tally/extensions_tally.conf\n#tryinclude /usr/share/tally/extensions_tally_freepbx.conf\n"
 OVERRIDE = "#tryinclude /usr/share/tally/extensions_tally_freepbx_override.conf\n"
-
-
-class ModuleTest(ServerTest):
-    options = ()
-
-    def setUp(self):
-        super().setUp()
-        self.server = self.node(scripts="", workers=1).start()
-        self.machine = Machine(self, self.server).install(*self.options)
-        self.browser = Browser(self.machine)
-
-    def rules(self, **changes):
-        return self.browser.submit("tally", **changes)
-
-    def globals(self):
-        return {name: value for name, value in self.machine.apply_config()[0].items() if value}
-
-    def steps(self):
-        return [call[:2] for call in self.machine.apply_config()[1]]
 
 
 class Rules(ModuleTest):

@@ -18,6 +18,9 @@ if ($display === 'login') {
 } elseif ($display === 'logout') {
     unset($_SESSION['AMP_user']);
     exit;
+} elseif ($display === 'idle') {
+    // For tests: adds to the session's idle time, and prints the sum in seconds.
+    exit((string) (time() - ($_SESSION['AMP_user']->_lastactivity -= (int) $_GET['add'])));
 }
 $currentcomponent = FreePBX::create();
 FreePBX::Tally()->doConfigPageInit($display);
@@ -28,9 +31,13 @@ foreach ($currentcomponent->recorded as [$method, $function]) {
 FreePBX::Tally()->doGuiHook($currentcomponent);
 if ($display === 'trunks') {
     echo tally_hook_core('', 'trunks');
-    if (($_POST['action'] ?? '') === 'addtrunk') {
+    $db['trunk_fields'] = array_keys($_REQUEST + $_POST);
+    if (in_array($_POST['action'] ?? '', ['addtrunk', 'copytrunk'], true)) {
         $db['trunks'][] = ['trunkid' => $_POST['next_id'], 'name' => $_POST['trunk_name']];
     }
 } elseif (is_file($page = __DIR__ . "/modules/tally/page.$display.php")) {
     require $page;
+    foreach (FreePBX::Tally()->getActionBar($_REQUEST) as $button) {
+        echo "<button class=\"action-bar\" name=\"$button[name]\">$button[value]</button>";
+    }
 }

@@ -129,6 +129,11 @@ class Machine:
         """Returns the result of PHP code, in which $tally is the module."""
         return json.loads(self._run([*self.as_web_user, "fwconsole", "eval", f"$tally = FreePBX::Tally(); {code}"]))
 
+    def run_minute_job(self):
+        """Returns the dashboard's notifications by their IDs."""
+        self.evaluate("$tally->runEveryMinute();")
+        return self.state["notices"] or {}
+
     def apply_config(self):
         """Returns the globals without TALLY_, and the module's other calls to the dialplan."""
         calls = json.loads(self._run([*self.as_web_user, "fwconsole", "reload"]))

@@ -49,7 +49,10 @@ class ConsoleProxy
             self::refuse(403, 'Log in to FreePBX as a user who may open Tally Console.');
         } elseif (!$isFile && !(preg_match('~^/v1/[!-\~]*$~D', $target) && self::isFromConsole($headers))) {
             self::refuse(403, "Open the console again from FreePBX's menu.");
+        } elseif ($method === 'GET' && preg_match('~^/v1/freepbx\??$~D', $target)) {
+            self::describe($freepbx->Tally->pbx());
         } else {
+            self::keepAlive($method, $headers);
             try {
                 // The console says that the node is down as soon as a request for its status fails.
                 $isQuick = $isFile || preg_match('~^/v1/(status|token)\b~', $target);
@@ -75,6 +78,35 @@ class ConsoleProxy
         $pass = $_SESSION['tally_pass'][Request::user()] ?? null;
         return $pass !== null && hash_equals("Bearer $pass", $headers['authorization'] ?? '')
             && ($headers['sec-fetch-site'] ?? 'same-origin') === 'same-origin';
+    }
+
+    /**
+     * Resets the session's idle time after a change, or if the console reports the user's input. Polls do not count.
+     * The session is locked only for this write, because FreePBX's pages would wait for a long query.
+     */
+    private static function keepAlive(string $method, array $headers): void
+    {
+        if (($method !== 'GET' || isset($headers['tally-active'])) && session_start()) {
+            // The user may have logged out since the session was read.
+            if (isset($_SESSION['AMP_user'])) {
+                $_SESSION['AMP_user']->_lastactivity = time();
+            }
+            session_write_close();
+        }
+    }
+
+    /** Responds with what only FreePBX knows: the user's whole name, and the phones that are prepaid. */
+    private static function describe(Pbx $pbx): void
+    {
+        $globals = array_map('strtolower', $pbx->configuredGlobals()) + ['SITE' => '', 'PREPAID' => ''];
+        $site = $globals['SITE'];
+        $phones = array_map(
+            fn (string $name) => substr($name, 0, strlen($site)) === $site ? $name : $site . $name,
+            preg_split('/[,&\s]/', $globals['PREPAID'], -1, PREG_SPLIT_NO_EMPTY)
+        );
+        header('Content-Type: application/json');
+        header('Cache-Control: no-store');
+        echo json_encode(['user' => Request::user(), 'prepaid' => $phones], JSON_INVALID_UTF8_SUBSTITUTE);
     }
 
     private static function refuse(int $status, string $detail): void

@@ -8,7 +8,7 @@ namespace FreePBX\modules\Tally;
 class DestinationForm
 {
     private const NAME = ['pattern' => '[\w.\-]+', 'required' => true];
-    private const NUMBER = ['type' => 'number', 'min' => '1', 'required' => true];
+    private const NUMBER = ['inputmode' => 'numeric', 'pattern' => '0*[1-9]\d*', 'required' => true];
     /**
      * The title, the effect and the fields of each kind. A field has a label, a default, attributes and help. The
      * subroutine's argument is the values of the fields, joined by an equals sign.
@@ -76,7 +76,7 @@ class DestinationForm
         $html = $generations->renderField() . Html::field(
             'name',
             'Name',
-            Html::input('name', $destination['name'], ['required' => true]),
+            Html::input('name', $destination['name'], ['required' => true, 'data-invalid' => 'Enter a name.']),
             'Lists of destinations show this name.'
         );
         $values = $destination['argument'] === '' ? [] : explode('=', $destination['argument']);
@@ -84,7 +84,7 @@ class DestinationForm
             $html .= Html::field(
                 "field$i",
                 $label,
-                Html::input("field$i", $values[$i] ?? $default, $attributes),
+                Html::input("field$i", $values[$i] ?? $default, $attributes + ['data-invalid' => "$label: $help"]),
                 $help
             );
         }
@@ -108,8 +108,17 @@ class DestinationForm
         }
         $query = "&view=destination&kind=$kind" . ($stored ? "&id=$id" : '');
         return "<h2>$title</h2>" . Html::tag('p', [], Html::text($effect))
-            . Html::form('destination', $html, 'Submit', $query)
-            . ($stored ? Html::form('delete', '', 'Delete', $query) : '');
+            . Html::mainForm('destination', $html, $query) . ($stored ? Html::form('delete', '', $query) : '');
+    }
+
+    /** @return array<string, string> The labels of the action bar's buttons, by their names. */
+    public function buttons(): array
+    {
+        $buttons = ['submit' => 'Submit', 'reset' => 'Reset'];
+        if (isset($this->pbx->destinations->all()[Request::text('id')])) {
+            return $buttons + ['delete' => 'Delete'];
+        }
+        return isset(self::KINDS[Request::text('kind')]) ? $buttons : [];
     }
 
     public function save(): void

@@ -43,9 +43,12 @@ class Html
         return self::tag('input', $attributes);
     }
 
+    /** A field of the type `number` would drop or reinterpret the comma of 1,000. */
     public static function number(string $name, string $value, array $attributes = []): string
     {
-        return self::input($name, $value, $attributes + ['type' => 'number', 'min' => '0']);
+        return self::input($name, $value, $attributes + [
+            'inputmode' => 'numeric', 'pattern' => '\s*\d{0,9}\s*',
+            'data-invalid' => 'Enter a number without separators or units, such as 1000.']);
     }
 
     public static function checkbox(string $name, string $value, bool $isChecked, string $label): string
@@ -93,13 +96,16 @@ class Html
             . "<div class=\"row\"><div class=\"col-md-12\">$helpHtml</div></div></div>";
     }
 
-    public static function form(string $action, string $fieldsHtml, string $button, string $query = ''): string
+    public static function form(string $action, string $fieldsHtml, string $query = '', array $attributes = []): string
     {
-        $buttonHtml = self::tag('button', ['class' => 'btn btn-primary', 'id' => "tally-$action"], self::text($button));
-        return self::tag(
-            'form',
-            ['method' => 'post', 'action' => "config.php?display=tally$query"],
-            self::hidden('action', $action) . "$fieldsHtml<p style=\"margin-top: 1em\">$buttonHtml</p>"
-        );
+        $attributes += ['name' => "tally-$action", 'method' => 'post', 'action' => "config.php?display=tally$query"];
+        return self::tag('form', $attributes, self::hidden('action', $action) . $fieldsHtml);
+    }
+
+    /** Returns the form on which FreePBX's action bar acts. Its button Delete submits the form `delete`. */
+    public static function mainForm(string $action, string $fieldsHtml, string $query = ''): string
+    {
+        return self::form($action, $fieldsHtml, $query, [
+            'class' => 'fpbx-submit', 'data-fpbx-delete' => "javascript:document.forms['tally-delete'].submit()"]);
     }
 }

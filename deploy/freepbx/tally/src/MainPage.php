@@ -10,6 +10,8 @@ class MainPage
     private Pbx $pbx;
     private RulesForm $rules;
     private DestinationForm $destinations;
+    /** @var array<string, string> The labels of the action bar's buttons, by their names. */
+    private array $buttons = [];
 
     public function __construct(Pbx $pbx)
     {
@@ -31,12 +33,26 @@ class MainPage
         }
         if (Request::text('view') === 'destination' && ($action === '' || $isRefused)) {
             $html = $this->destinations->render($isRefused && $action === 'destination');
+            $this->buttons = $this->destinations->buttons();
         } else {
-            $html = (new Dashboard($this->pbx))->render() . ($this->renderImport() ?: $this->rules->render())
+            $importHtml = $this->renderImport();
+            $html = (new Dashboard($this->pbx))->render() . ($importHtml ?: $this->rules->render())
                 . $this->destinations->renderList();
+            $this->buttons = $importHtml ? ['submit' => 'Import']
+                : ['submit' => $this->rules->submitLabel(), 'reset' => 'Reset'];
         }
         return '<div class="container-fluid"><h1>Tally</h1>' . Messages::take()
             . "<div class=\"fpbx-container\"><div class=\"display full-border\">$html</div></div></div>";
+    }
+
+    /** Returns the buttons of the page that respond() has returned, in the format of FreePBX's action bar. */
+    public function actionBar(): array
+    {
+        $bar = [];
+        foreach ($this->buttons as $name => $label) {
+            $bar[$name] = ['name' => $name, 'id' => $name, 'value' => $label];
+        }
+        return $bar;
     }
 
     private function perform(string $action): void
@@ -62,6 +78,6 @@ class MainPage
         $explanation = 'These lines set Tally up by hand, and stay in force. Import moves their settings into this '
             . 'page, and comments them out. Uninstalling the module then ends the rules.';
         $html = Html::tag('p', [], $explanation) . Html::tag('pre', [], Html::text(implode("\n", $lines)));
-        return $lines ? '<h2>Manual setup</h2>' . Html::form('import', $html, 'Import') : '';
+        return $lines ? '<h2>Manual setup</h2>' . Html::mainForm('import', $html) : '';
     }
 }

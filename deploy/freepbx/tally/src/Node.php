@@ -38,6 +38,18 @@ class Node
         return $result;
     }
 
+    /** Returns the items of all pages of a listing. */
+    public function listAll(string $route, array $query = []): array
+    {
+        $pages = [];
+        do {
+            $page = $this->request('GET', $route, $query);
+            $pages[] = $page[$route];
+            $query['after'] = $page['last'] ?? '';
+        } while ($page['more']);
+        return array_merge(...$pages);
+    }
+
     public static function unreachable(string $method, string $cause): Failure
     {
         return new Failure("Tally's node does not respond ($cause). "

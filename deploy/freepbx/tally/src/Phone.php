@@ -31,10 +31,16 @@ class Phone
         return array_map(fn (array $lock) => $lock['since_ms'], $locks);
     }
 
+    /** Returns the stored allowance of minutes, as in state(). */
+    public function allowance(): ?array
+    {
+        return array_column($this->state()['allowances'], null, 'name')['minutes'] ?? null;
+    }
+
     /** Returns a number, `unlimited`, or an empty text if the default applies. */
     public function minutes(): string
     {
-        $allowance = array_column($this->state()['allowances'], null, 'name')['minutes'] ?? null;
+        $allowance = $this->allowance();
         return $allowance ? (string) ($allowance['max'] ?? 'unlimited') : '';
     }
 
@@ -45,19 +51,19 @@ class Phone
         return -array_sum(array_column($balances, 'amount'));
     }
 
-    /** @return string[] What the node stores, such as "30 minutes of credit". */
+    /** @return array<string, string> What the node stores, by its kind: credit, manual, fraud or minutes. */
     public function describe(): array
     {
         $parts = [];
         if ($this->credit() !== 0) {
-            $parts[] = abs($this->credit()) . ' minutes of ' . ($this->credit() > 0 ? 'credit' : 'debt');
+            $parts['credit'] = abs($this->credit()) . ' minutes of ' . ($this->credit() > 0 ? 'credit' : 'debt');
         }
         foreach ($this->locks() as $kind => $sinceMs) {
-            $parts[] = ($kind === 'fraud' ? 'a toll fraud lock' : 'a manual lock') . ' since '
+            $parts[$kind] = ($kind === 'fraud' ? 'a toll fraud lock' : 'a manual lock') . ' since '
                 . date('Y-m-d H:i T', intdiv($sinceMs, 1000));
         }
         if ($this->minutes() !== '') {
-            $parts[] = "an allowance of {$this->minutes()} minutes a month";
+            $parts['minutes'] = "an allowance of {$this->minutes()} minutes a month";
         }
         return $parts;
     }

@@ -7,6 +7,9 @@ namespace FreePBX\modules\Tally;
 /** The limit on a trunk's page. */
 class TrunkPage
 {
+    /** The origin of each limit's name: `default` or `typed`. */
+    public const NAMES = 'limit_names';
+
     private Pbx $pbx;
 
     public function __construct(Pbx $pbx)
@@ -26,11 +29,12 @@ class TrunkPage
         $maxHelp = 'If the trunk is full, calls try the next trunk of their route. Emergency calls are neither '
             . 'limited nor counted. Leave it empty for no limit.';
         $nameHelp = "Trunks whose limits have the same name share it, also on the other PBXs of a cluster. The "
-            . "default is the site's prefix and the trunk's name.";
+            . "default is the site's prefix and the trunk's name. A duplicate shares only a name that was typed.";
         $warningHtml = $this->pbx->settings->isSubmitted() ? ''
             : Html::alert('warning', "Tally's limit is not in force until you submit Applications > Tally.");
-        $maxHtml = Html::number('tally_max', $max, ['max' => '999999999']);
-        $nameHtml = Html::input('tally_name', $name, ['pattern' => '[\w.\-]{1,64}']);
+        $maxHtml = Html::number('tally_max', $max);
+        $nameHtml = Html::input('tally_name', $name, [
+            'pattern' => '[\w.\-]{1,64}', 'data-invalid' => "A limit's name has up to 64 letters, digits and ._-"]);
         return $warningHtml . Html::field('tally_max', 'Tally: Concurrent Calls', $maxHtml, $maxHelp)
             . Html::field('tally_name', 'Tally: Name of the Limit', $nameHtml, $nameHelp);
     }
@@ -44,7 +48,7 @@ class TrunkPage
         }
         [$before, $name, $max] = [$this->pbx->trunks(), Request::text('tally_name'), Request::text('tally_max')];
         // FreePBX would store every field of the form among a PJSIP trunk's settings.
-        unset($_POST['tally_name'], $_POST['tally_max']);
+        unset($_POST['tally_name'], $_POST['tally_max'], $_REQUEST['tally_name'], $_REQUEST['tally_max']);
         register_shutdown_function(
             [$this->pbx, 'attempt'],
             'save the limit',
@@ -66,10 +70,29 @@ class TrunkPage
         if (!isset($trunks[$trunk])) {
             return;
         }
-        if ($name === '') {
-            $name = trim(preg_replace('/[^\w.-]+/', '-', $trunks[$trunk]), '-') ?: "trunk$trunk";
-            $name = substr($this->pbx->settings->get('SITE') . $name, 0, 64);
+        $shownTrunk = self::requestedTrunk();
+        $isTyped = $name !== explode('=', $this->pbx->settings->get("LIMIT_$shownTrunk"))[0];
+        $isDuplicate = $trunk !== $shownTrunk && isset($before[$shownTrunk]);
+        $origin = $isTyped ? 'typed' : null;
+        if ($name === '' || ($isDuplicate && !$isTyped && $this->isDefault($name, $shownTrunk, $before[$shownTrunk]))) {
+            [$name, $origin] = [$this->defaultName($trunk, $trunks[$trunk]), 'default'];
         }
         $this->pbx->settings->setLimit($trunk, $max === '' ? '' : "$name=$max");
+        if ($max !== '' && $origin !== null) {
+            $this->pbx->store->setConfig($name, $origin, self::NAMES);
+        }
+    }
+
+    /** A name has no recorded origin if it was imported, or stored by version 0.9.0. */
+    private function isDefault(string $name, int $trunk, string $trunkName): bool
+    {
+        $origin = $this->pbx->store->getConfig($name, self::NAMES);
+        return $origin ? $origin === 'default' : $name === $this->defaultName($trunk, $trunkName);
+    }
+
+    private function defaultName(int $trunk, string $trunkName): string
+    {
+        $name = trim(preg_replace('/[^\w.-]+/', '-', $trunkName), '-') ?: "trunk$trunk";
+        return substr($this->pbx->settings->get('SITE') . $name, 0, 64);
     }
 }

@@ -1,0 +1,31 @@
+"""The base class of the tests of the FreePBX module's pages and hooks."""
+
+from support.freepbx.machine import Browser, Machine
+from support.harness import ServerTest, eventually
+
+EXTENSION = "extensions&extdisplay=101"
+
+
+class ModuleTest(ServerTest):
+    options = ()
+
+    def setUp(self):
+        super().setUp()
+        self.server = self.node(scripts="", workers=1).start()
+        self.machine = Machine(self, self.server).install(*self.options)
+        self.browser = Browser(self.machine)
+
+    def rules(self, **changes):
+        return self.browser.submit("tally", **changes)
+
+    def globals(self):
+        return {name: value for name, value in self.machine.apply_config()[0].items() if value}
+
+    def steps(self):
+        return [call[:2] for call in self.machine.apply_config()[1]]
+
+    def restrict_token(self):
+        """Switches to the setup's variant --no-console, and waits until the node has loaded its rights."""
+        self.machine.setup("--no-console")
+        code = "return $tally->pbx()->node->request('GET', 'token')['read'];"
+        eventually(lambda: self.machine.evaluate(code) != ["*"], 10, "the token is restricted")
