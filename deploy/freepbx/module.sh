@@ -2,6 +2,7 @@
 # The part of setup.sh that runs FreePBX's code or writes its files. It runs as FreePBX's web user.
 #
 #   module.sh check CONF         fail unless FreePBX starts, and this user may write its files and read CONF
+#   module.sh is-installed       succeed if FreePBX has the module, even a disabled one
 #   module.sh install VARIANT    install or update the module, and enable it; VARIANT is console or no-console
 #   module.sh refresh VARIANT    update the module if it is enabled
 #   module.sh remove
@@ -17,6 +18,11 @@ reported() { printf '%s\n' "$report" | sed -n "s/^$1=//p"; }
 inspect() { report=$(php "$here/inspect.php" 2>&1) && state=$(reported state) && [ -n "$state" ]; }
 
 has_include() { php "$here/inspect.php" has-include >/dev/null 2>&1; }
+
+check_backup_jobs() {
+    php "$here/inspect.php" backup-jobs ||
+        echo "Warning: FreePBX's backup jobs could not be read. Check that each includes the module Tally."
+}
 
 add_include() {
     line='#tryinclude /etc/tally/extensions_tally.conf'
@@ -77,13 +83,18 @@ check)
         fail "The user $(id -un) may not write $custom. Run: fwconsole chown"
     [ -r "$2" ] || fail "The user $(id -un) may not read $2, in which the module finds the node."
     ;;
+is-installed) [ "$state" != absent ] ;;
 install)
     has_include || add_include
     replace "$2"
+    check_backup_jobs
     ;;
 refresh)
     case $state in
-    enabled) replace "$2" ;;
+    enabled)
+        replace "$2"
+        check_backup_jobs
+        ;;
     disabled) echo "FreePBX: the module Tally is disabled, so it is not updated. To do both, run: $here/setup.sh" ;;
     esac
     ;;

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs Tally's module in the FreePBX of this machine, and connects it to the node. Run it as root. It is safe to run
-# again, and never runs Apply Config.
+# again, and never runs Apply Config. The first run also enables the node's nightly backup.
 #
 #   setup.sh [--no-console | --console] [COUNTRY]
 #       COUNTRY         your calling code, such as 49; needed unless tally.conf has one
@@ -96,6 +96,19 @@ set_token() {
     note "gave the token freepbx $purpose; its secret is in $secret_file"
 }
 
+# enable_backup: the timer's service creates its directory for the node's user alone, because backups have the node's key.
+enable_backup() {
+    if [ ! -d /run/systemd/system ]; then
+        echo "systemd is not running, so the nightly backup is not enabled. Let cron run: tallyctl backup --with-key" \
+            "--keep 7 /var/backups/tally"
+    elif systemctl --quiet enable --now tally-backup.timer; then
+        echo "Enabled tally-backup.timer, which backs up credit, locks and bills to /var/backups/tally every night."
+    else
+        echo "Warning: the nightly backup is not enabled. Fix that, and run: systemctl enable --now tally-backup.timer"
+    fi
+    echo "Copy /var/backups/tally and /etc/tally to another machine regularly: FreePBX's backups include neither."
+}
+
 set_up() {
     find_web_user
     open_draft
@@ -116,6 +129,8 @@ set_up() {
     no-console) : >"$no_console_file" ;;
     esac
     reload_node || die "the node has not loaded $conf. Fix that, and run this command again"
+    # Only the first setup does this, because the administrator may disable the timer.
+    as_web_user is-installed || enable_backup
     as_web_user install "$(variant)" || die "the module is not up to date. Fix that, and run this command again"
     echo "Now open Applications > Tally in FreePBX. To undo this, run: $0 --remove"
 }
@@ -139,7 +154,8 @@ remove() {
     rm -f "$secret_file" "$no_console_file"
     reload_node || die "the node has not loaded $conf, and still accepts the token. Fix that, and run this command again"
     [ "$is_uninstalled" = yes ] || die "the module is still installed. Fix that, and run this command again"
-    echo "The node keeps its data, country and keep-time. extensions_custom.conf keeps the line that calls in progress need."
+    echo "The node keeps its data, country and keep-time, and any nightly backup." \
+        "extensions_custom.conf keeps the line that calls in progress need."
 }
 
 refresh() {

@@ -85,6 +85,7 @@ class Tally extends \FreePBX_Helpers implements \BMO
     private function refreshDashboard(): void
     {
         $this->pbx()->attempt('update the dashboard', fn () => (new Tally\Dashboard($this->pbx()))->refresh());
+        $this->pbx()->attempt('check the backups', fn () => (new Tally\Dashboard($this->pbx()))->checkBackups());
     }
 
     /** @return string[] */

@@ -46,7 +46,7 @@ echo booted
 exec cat
 """
 STATE = {"config": {"ASTETCDIR": "/etc/asterisk", "SESSION_TIMEOUT": 600}, "status": ABSENT, "is_broken": False,
-         "store": {}, "notices": {}, "uids": [], "reloads": 0, "loaded_globals": "", "inbound": {},
+         "store": {}, "notices": {}, "uids": [], "reloads": 0, "loaded_globals": "", "inbound": {}, "backup_jobs": {},
          "custom_destinations": [], "codes": {"cfpon": "*93", "cfbpon": "*94", "cfupon": "*95"},
          "trunks": [{"trunkid": "1", "name": "carrier"}, {"trunkid": "2", "name": "<spare>"}],
          "routes": [{"route_id": "1", "name": "emergency", "emergency_route": "YES"},
@@ -115,6 +115,9 @@ class Machine:
         with open(self.node.conf, "a", encoding="utf-8") as file:
             file.write(f"\n[api]\nfallback-listen = 127.0.0.1:{free_port()}\n")
         self.setup("49", *arguments)
+        return self.serve()
+
+    def serve(self):
         self.port = free_port()
         self._spawn([*self.as_web_user, "php", "-d", f"session.save_path={self.web}/sessions", "-d", "display_errors=1",
                      "-S", f"127.0.0.1:{self.port}", "-t", self.web], stderr=subprocess.DEVNULL)

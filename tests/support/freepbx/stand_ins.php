@@ -83,6 +83,8 @@ class FreePBX
             'getAllRoutes' => fn () => $db['routes'],
             'getAllUsersByDeviceType' => fn () => [['extension' => '101'], ['extension' => '102']],
             'getAllCustomDests' => fn () => $db['custom_destinations'],
+            'listBackups' => fn () => array_map(fn ($job) => ['name' => $job['name']], $db['backup_jobs']),
+            'getAll' => fn () => array_fill_keys($db['backup_jobs'][substr($first, 8)]['modules'], true),
             'getDestination' => fn () => tally_getdestinfo($first),
             'getDriver' => fn () => $this,
             'connected' => fn () => true,
@@ -93,7 +95,7 @@ class FreePBX
         } elseif ($name === 'changeModuleDestination') {
             $db['inbound'] = array_map(fn ($target) => $target === $first ? $second : $target, $db['inbound']);
             tally_change_destination($first, $second);
-        } elseif ($name === 'add_error' || $name === 'add_warning') {
+        } elseif (in_array($name, ['add_error', 'add_warning', 'add_notice'], true)) {
             $db['notices'][$second] = "$name $arguments[3]";
         } elseif ($name === 'delete') {
             unset($db['notices'][$second]);

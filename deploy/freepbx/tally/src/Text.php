@@ -1,0 +1,16 @@
+<?php
+
+declare(strict_types=1);
+
+namespace FreePBX\modules\Tally;
+
+/** Prepares a name from FreePBX or the node for places that take one line of plain text. */
+class Text
+{
+    /** Returns valid UTF-8, in which each run of control characters has become a space. */
+    public static function line(string $text): string
+    {
+        $valid = htmlspecialchars_decode(htmlspecialchars($text, ENT_NOQUOTES | ENT_SUBSTITUTE), ENT_NOQUOTES);
+        return trim(preg_replace('/[\p{Cc}\x{2028}\x{2029}]+/u', ' ', $valid));
+    }
+}
