@@ -39,8 +39,13 @@ class Tally extends \FreePBX_Helpers implements \BMO
         return $this->mainPage()->actionBar();
     }
 
+    /** FreePBX calls this for an upgrade too. It records a new module as installed only afterwards. */
     public function install(): void
     {
+        $status = $this->FreePBX->Modules->getInfo('tally')['tally']['status'] ?? MODULE_STATUS_NOTINSTALLED;
+        if ($status === MODULE_STATUS_NOTINSTALLED) {
+            (new Tally\Labels($this->pbx()))->suggest();
+        }
         $this->FreePBX->Job->addClass('tally', 'doctor', Tally\Job::class, '*/15 * * * *');
         // FreePBX runs its jobs one after another, by their last argument. Others have 100, and may take long.
         $this->FreePBX->Job->addClass('tally', 'minute', Tally\MinuteJob::class, '* * * * *', 30, true, 10);
@@ -70,6 +75,7 @@ class Tally extends \FreePBX_Helpers implements \BMO
     public function doDialplanHook(object &$dialplan): void
     {
         $this->pbx()->attempt('write the dialplan', fn () => (new Tally\Dialplan($this->pbx(), $dialplan))->write());
+        $this->pbx()->attempt('request the labels', fn () => (new Tally\Labels($this->pbx()))->request());
     }
 
     public function updateDashboard(): void
@@ -80,6 +86,7 @@ class Tally extends \FreePBX_Helpers implements \BMO
     public function runEveryMinute(): void
     {
         $this->refreshDashboard();
+        $this->pbx()->attempt('write the labels', fn () => (new Tally\Labels($this->pbx()))->write());
     }
 
     private function refreshDashboard(): void

@@ -48,6 +48,7 @@ exec cat
 STATE = {"config": {"ASTETCDIR": "/etc/asterisk", "SESSION_TIMEOUT": 600}, "status": ABSENT, "is_broken": False,
          "store": {}, "notices": {}, "uids": [], "reloads": 0, "loaded_globals": "", "inbound": {}, "backup_jobs": {},
          "custom_destinations": [], "codes": {"cfpon": "*93", "cfbpon": "*94", "cfupon": "*95"},
+         "users": [{"extension": "101", "name": "Room 101"}, {"extension": "102", "name": "Desk"}],
          "trunks": [{"trunkid": "1", "name": "carrier"}, {"trunkid": "2", "name": "<spare>"}],
          "routes": [{"route_id": "1", "name": "emergency", "emergency_route": "YES"},
                     {"route_id": "2", "name": "<national>", "emergency_route": ""},

@@ -9,6 +9,7 @@ class Installation
 {
     /** setup.sh writes the secret of the module's token into this file. */
     private const SECRET_FILE = '/etc/tally/freepbx.secret';
+    private const NO_CONSOLE_FILE = '/etc/tally/freepbx.no-console';
 
     /** An installation from source has the prefix /usr/local. */
     private static function prefix(): string
@@ -24,6 +25,12 @@ class Installation
     public static function setupAdvice(): string
     {
         return 'As root, run: ' . self::share() . '/freepbx/setup.sh';
+    }
+
+    /** After `setup.sh --no-console`, the token has only the rights for FreePBX's own pages. */
+    public static function hasConsole(): bool
+    {
+        return !file_exists(self::NO_CONSOLE_FILE);
     }
 
     public static function secret(): string

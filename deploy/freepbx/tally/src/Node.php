@@ -15,13 +15,17 @@ class Node
     /** After one request has had no response, the others fail at once. */
     private ?Failure $outage = null;
 
-    /** Returns the body of a successful response. */
-    public function request(string $method, string $route, array $query = []): array
+    /** Sends `$json` as the body, if it is given, and returns the body of a successful response. */
+    public function request(string $method, string $route, array $query = [], ?array $json = null): array
     {
         if ($this->outage) {
             throw $this->outage;
         }
-        $curl = $this->prepare($method, "/v1/$route?" . http_build_query($query, '', '&', PHP_QUERY_RFC3986));
+        $target = "/v1/$route?" . http_build_query($query, '', '&', PHP_QUERY_RFC3986);
+        $curl = $this->prepare($method, $target, $json === null ? [] : ['Content-Type: application/json', 'Expect:']);
+        if ($json !== null) {
+            curl_setopt($curl, CURLOPT_POSTFIELDS, json_encode($json, JSON_UNESCAPED_UNICODE | JSON_UNESCAPED_SLASHES));
+        }
         curl_setopt($curl, CURLOPT_RETURNTRANSFER, true);
         $body = curl_exec($curl);
         if ($body === false) {
