@@ -85,6 +85,7 @@ class Tally extends \FreePBX_Helpers implements \BMO
 
     public function runEveryMinute(): void
     {
+        $this->pbx()->attempt('report fraud locks', fn () => (new Tally\LockMail($this->pbx()))->reportNewLocks());
         $this->refreshDashboard();
         $this->pbx()->attempt('write the labels', fn () => (new Tally\Labels($this->pbx()))->write());
     }

@@ -45,7 +45,8 @@ chown -R nobody /etc/freepbx.conf /etc/asterisk "$WEB"
 echo booted
 exec cat
 """
-STATE = {"config": {"ASTETCDIR": "/etc/asterisk", "SESSION_TIMEOUT": 600}, "status": ABSENT, "is_broken": False,
+STATE = {"config": {"ASTETCDIR": "/etc/asterisk", "SESSION_TIMEOUT": 600, "FREEPBX_SYSTEM_IDENT": "Hotel"},
+         "status": ABSENT, "is_broken": False, "mail_server": "up", "mails": [],
          "store": {}, "notices": {}, "uids": [], "reloads": 0, "loaded_globals": "", "inbound": {}, "backup_jobs": {},
          "custom_destinations": [], "codes": {"cfpon": "*93", "cfbpon": "*94", "cfupon": "*95"},
          "users": [{"extension": "101", "name": "Room 101"}, {"extension": "102", "name": "Desk"}],

@@ -29,3 +29,6 @@ class ModuleTest(ServerTest):
         self.machine.setup("--no-console")
         code = "return $tally->pbx()->node->request('GET', 'token')['read'];"
         eventually(lambda: self.machine.evaluate(code) != ["*"], 10, "the token is restricted")
+
+    def wait_for_api(self):
+        eventually(lambda: "does not respond" not in self.browser.open("tally").messages, 20, "the API responds")

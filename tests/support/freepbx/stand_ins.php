@@ -64,6 +64,9 @@ class FreePBX
 
     public function __get($name)
     {
+        if ($name === 'Mail') {
+            return new Mail();
+        }
         return $name === 'Tally' ? self::Tally() : $this;
     }
 
@@ -103,6 +106,28 @@ class FreePBX
         } else {
             $this->recorded[] = [$name, ...array_map(fn ($each) => $each->arguments[0] ?? $each, $arguments)];
         }
+    }
+}
+
+/** As Swift Mailer does, this returns 0 if the server refuses the recipient, and throws if it is down. */
+class Mail
+{
+    private array $message = [];
+
+    public function __call($name, $arguments)
+    {
+        $this->message[$name] = $arguments[0];
+    }
+
+    public function send()
+    {
+        if ($GLOBALS['db']['mail_server'] === 'down') {
+            throw new Exception('Connection refused');
+        } elseif ($GLOBALS['db']['mail_server'] === 'refusing') {
+            return 0;
+        }
+        $GLOBALS['db']['mails'][] = $this->message;
+        return 1;
     }
 }
 

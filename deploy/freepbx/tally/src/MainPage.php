@@ -36,8 +36,9 @@ class MainPage
             $this->buttons = $this->destinations->buttons();
         } else {
             $importHtml = $this->renderImport();
-            $html = (new Dashboard($this->pbx))->render() . ($importHtml ?: $this->rules->render())
-                . $this->destinations->renderList();
+            $formsHtml = !$importHtml ? $this->rules->render()
+                : $importHtml . (new MailForm($this->pbx))->render(isset($_POST['mail_to']));
+            $html = (new Dashboard($this->pbx))->render() . $formsHtml . $this->destinations->renderList();
             $this->buttons = $importHtml ? ['submit' => 'Import']
                 : ['submit' => $this->rules->submitLabel(), 'reset' => 'Reset'];
         }
@@ -59,6 +60,12 @@ class MainPage
     {
         if ($action === 'rules') {
             $this->rules->save();
+        } elseif ($action === 'mail') {
+            (new MailForm($this->pbx))->save();
+            Messages::add('success', 'The address is saved.');
+        } elseif ($action === 'test-mail') {
+            $this->rules->keepInput();
+            (new MailForm($this->pbx))->sendTest();
         } elseif ($action === 'import') {
             (new Import($this->pbx))->run();
             Messages::add('success', 'The settings are imported. Click Apply Config.');
