@@ -7,14 +7,16 @@ const PROXY_PATH = "/modules/tally/console/index.php/";
 const REUSE_MS = 10000;
 const isProxied = location.pathname.endsWith(PROXY_PATH);
 
-/** @type {{user?: string, prepaid: string[]}} */
-let facts = {prepaid: []};
+/** @type {Promise<{user?: string, prepaid: string[]}>} */
+let facts = Promise.resolve({prepaid: []});
 let dueMs = 0;
 
 /** Returns the name of FreePBX's user, and the prepaid phones in lower case. An older module provides neither. */
-export async function freepbxFacts() {
+export function freepbxFacts() {
     if (isProxied && performance.now() >= dueMs) {
-        facts = await request("GET", "freepbx").catch(() => facts);
+        const previous = facts;
+
+        facts = request("GET", "freepbx").catch(() => previous);
         dueMs = performance.now() + REUSE_MS;
     }
     return facts;

@@ -108,12 +108,11 @@ async function signIn(secret) {
         throw new Error("A token has no spaces or accents. Copy it again, without the text around it.");
     session.secret = secret;
     session.token = await request("GET", "token");
-    const {node, nodes} = await request("GET", "status");
-    const {user = session.token.name} = await freepbxFacts();
+    const [{node, nodes}, {user}] = await Promise.all([request("GET", "status"), freepbxFacts()]);
     await hideIrrelevant(Boolean(nodes));
     sessionStorage.setItem("token", secret);
     $("#secret").value = "";
-    $("#identity").textContent = `${user} at ${node}`;
+    $("#identity").textContent = `${user || session.token.name} at ${node}`;
     for (const button of document.querySelectorAll(".writes"))
         button.toggleAttribute("hidden", session.token.write.length === 0);
     for (const each of document.querySelectorAll(".needs-history"))

@@ -1,8 +1,10 @@
 """The console in a real browser, behind the FreePBX module's proxy."""
 
 from support.browser import PHONE
-from support.console import ConsoleTest
-from support.freepbx.machine import Machine
+from support.console import ENTER, ConsoleTest
+from support.freepbx.machine import Browser, Machine
+from support.harness import eventually
+from support.phones import describe, dial_out
 
 
 class ProxiedConsole(ConsoleTest):
@@ -19,3 +21,34 @@ class ProxiedConsole(ConsoleTest):
         self.click("#sign-out")
         self.wait_text("body", "FreePBX's dashboard")
         self.assertEqual(labels, ["Back to FreePBX"])
+
+    def test_it_knows_the_user_and_the_prepaid_phones_and_reports_work(self):
+        node = self.node(scripts="", workers=1).start()
+        machine = Machine(self, node).install()
+        administrator, user = Browser(machine), "Jürgen.Meier-Lüdenscheid@night-desk.example.com"
+        administrator.submit("tally", MONTHLY_MINUTES="500")
+        dial_out(node, "101", machine.apply_config()[0])
+        administrator.submit("extensions&extdisplay=101", action="edit", tally_prepaid="yes")
+        freepbx = f"http://127.0.0.1:{machine.port}/admin/config.php"
+        self.addCleanup(self.leave)
+        self.window.open(f"{freepbx}?display=login&user={user}&sections=tallyconsole&idle=300")
+        self.window.open(f"{freepbx}?display=tallyconsole")
+        self.wait_text("#identity", f"{user} at ")
+        self.window.run("location.hash = 'phone?of=101'")
+        self.wait_text("#phone-summary", "No credit")
+        for size in PHONE, (1024, 768), (1280, 800):
+            self.window.resize(*size, False)
+            self.check_layout("freepbx-prepaid")
+            self.assertTrue(self.window.run("const name = document.querySelector('#identity');"
+                                            "return name.scrollWidth <= name.clientWidth"), size)
+
+        def idle_seconds():
+            return int(self.window.run(f"return fetch('{freepbx}?display=idle&add=0').then(page => page.text())"))
+        self.assertGreaterEqual(idle_seconds(), 300)
+        self.click("#phone-top-up")
+        self.wait_text("dialog", "101 has no credit.")
+        eventually(lambda: idle_seconds() < 300, 20, "the click counts as activity")
+        self.check_layout("freepbx-top-up")
+        self.fill("#correction-number", "30" + ENTER)
+        self.wait_closed()
+        self.assertIn(("prepaid", -30), [(each["name"], each["amount"]) for each in describe(node, "101")["balances"]])
