@@ -36,8 +36,8 @@ class BackupCheck
         $isMissing = array_key_exists('last_backup_ms', $status) && $status['last_backup_ms'] === null;
         return !$isMissing ? [] : [
             "Credit, locks and bills are not in FreePBX's backups, and Tally's node has no nightly backup yet.",
-            'To make one now and every night, run as root: systemctl enable --now tally-backup.timer; '
-                . 'systemctl start tally-backup',
+            'Unless the setup has enabled it, run as root: systemctl enable --now tally-backup.timer',
+            'After the first counted call, this makes a backup at once: systemctl start tally-backup',
             'Copy /var/backups/tally and /etc/tally to another machine regularly.'];
     }
 }

@@ -105,7 +105,8 @@ class Html
     /** Returns the form on which FreePBX's action bar acts. Its button Delete submits the form `delete`. */
     public static function mainForm(string $action, string $fieldsHtml, string $query = ''): string
     {
-        return self::form($action, $fieldsHtml, $query, [
+        // The Enter key needs a submit button inside the form.
+        return self::form($action, $fieldsHtml . self::tag('button', ['hidden' => true], ''), $query, [
             'class' => 'fpbx-submit', 'data-fpbx-delete' => "javascript:document.forms['tally-delete'].submit()"]);
     }
 }
