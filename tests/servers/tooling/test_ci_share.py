@@ -4,7 +4,7 @@ import re
 import unittest
 from pathlib import Path
 
-from ci_share import BUILD_OLDER_RELEASES, DEPLOYMENTS, KEPT, LEFT_OUT, runs_in_ci
+from ci_share import BUILD_OLDER_RELEASES, DEPLOYMENTS, KEPT, LEFT_OUT, LONGER_STORMS, runs_in_ci
 from support.harness import ROOT
 
 
@@ -30,7 +30,7 @@ class CiShare(unittest.TestCase):
         for tests in defined_in("asterisk/test_*.py"), money, defined_in("servers/*/test_released_*.py"):
             self.assertGreater(len(tests), 40)
             left_out = [test for test in tests if not runs_in_ci(test)]
-            excused = DEPLOYMENTS + BUILD_OLDER_RELEASES
+            excused = DEPLOYMENTS + LONGER_STORMS + BUILD_OLDER_RELEASES
             self.assertEqual([test for test in left_out if not test.startswith(excused)], [])
 
     def test_a_test_runs_from_each_file_in_the_table_of_guarantees(self):
