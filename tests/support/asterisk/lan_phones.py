@@ -1,12 +1,14 @@
-"""Softphones on a LAN. They reach several servers, authenticate, and follow a proxy's Record-Route."""
+"""Softphones on a LAN. They reach several servers, register, authenticate, and follow a proxy's Record-Route."""
 
 import hashlib
 import itertools
 import re
+import time
 
 from support.asterisk.softphones import OK, REDIRECT, Dialog, Party, Softphones, header
 
-SIP_PORT, UNAUTHORIZED = 5060, 407
+SIP_PORT = 5060
+CREDENTIALS = {401: "Authorization", 407: "Proxy-Authorization"}  # The header that answers each kind of challenge.
 _serials = itertools.count(1)
 
 
@@ -40,11 +42,54 @@ class LanDialog(Dialog):
             self.route = headers(message, "Record-Route")  # There is at most one proxy, so the order does not matter.
 
 
+class Registration(LanDialog):
+    """It is refreshed after 90% of the granted time, and retried each second while that fails.
+
+    `accepted` has the time.monotonic() of each success."""
+
+    def __init__(self, party, expires):
+        address = f"<sip:{party.name}@{party.server}>"
+        super().__init__(party, f"lan{next(_serials)}", party.name, f"{address};tag=caller", address)
+        self.target, self.extra = f"sip:{party.server}", f"Expires: {expires}\n"
+        self.expires, self.accepted, self.due, self.challenged = expires, [], 0, False
+
+    def refresh_if_due(self):
+        if time.monotonic() >= self.due:
+            self.due, self.challenged = time.monotonic() + 1, False
+            self.request("REGISTER")
+
+    def on_response(self, status, message):
+        if status == OK:
+            granted = re.search(rf"{self.party.address}[^,\r]*;expires=(\d+)", message)
+            self.accepted.append(time.monotonic())
+            self.due = time.monotonic() + 0.9 * (int(granted[1]) if granted else self.expires)
+        elif status in CREDENTIALS and not self.challenged:
+            self.challenged = True
+            self.request("REGISTER", self.party.credentials(status, message, "REGISTER", self.target))
+
+
 class LanParty(Party):
-    """Its password is its name. New calls go to `server`, an IP address."""
+    """Its password is its name. New calls go to `server`, an IP address.
+
+    Like a carrier, it accepts each REGISTER and OPTIONS. `requests` lists them as (method, sender's address)."""
 
     dialog_type, server = LanDialog, None
     forward_once = None  # The number to which the party redirects its next call.
+
+    def __init__(self, phones, name):
+        super().__init__(phones, name)
+        self.registration, self.requests = None, []
+
+    def register(self, expires=3600):
+        """Registers with `server` for that many seconds, and stays registered."""
+        with self.phones.changed:
+            self.registration = Registration(self, expires)
+            self.tick()
+        self.phones.wait(lambda: self.registration.accepted, f"{self.name} is registered")
+
+    def tick(self):
+        if self.registration:
+            self.registration.refresh_if_due()
 
     def call(self, number, caller_id=None, extra=""):
         with self.phones.changed:
@@ -56,8 +101,10 @@ class LanParty(Party):
         return dialog
 
     def reply(self, request, status, to=None, contact=None):
-        copied = "".join(f"{name}: {value}\n" for name in ("Via", "Record-Route", "From", "Call-ID", "CSeq")
-                         for value in headers(request, name))
+        names = ["Via", "Record-Route", "From", "Call-ID", "CSeq"]
+        if request.startswith("REGISTER"):
+            names += "Contact", "Expires"
+        copied = "".join(f"{name}: {value}\n" for name in names for value in headers(request, name))
         self.send(f"SIP/2.0 {status} -\n{copied}To: {to or header(request, 'To')}\n",
                   self.phones.sdp(self) if status == OK and request.startswith("INVITE") else "", contact)
 
@@ -70,8 +117,14 @@ class LanParty(Party):
 
     def receive(self):
         data, sender = self.socket.recvfrom(65536)
-        if sender[1] == SIP_PORT:
-            self._on_message(data.decode(errors="replace"))
+        if sender[1] != SIP_PORT:
+            return
+        message = data.decode(errors="replace")
+        if (method := message.split()[0]) in ("REGISTER", "OPTIONS"):
+            self.requests.append((method, sender[0]))
+            self.reply(message, OK, header(message, "To") + ";tag=callee")
+        else:
+            self._on_message(message)
 
     def _on_call(self, number, message):
         target, self.forward_once = self.forward_once, None
@@ -84,20 +137,23 @@ class LanParty(Party):
         dialog.respond(REDIRECT)
 
     def _on_response(self, dialog, status, message):
+        if isinstance(dialog, Registration):
+            dialog.on_response(status, message)
         if status < OK or header(message, "CSeq") != f"{dialog.cseq} INVITE":
             return
         first_remote, dialog.remote = dialog.remote, header(message, "To")
-        if status != UNAUTHORIZED and not dialog.status:
+        if status not in CREDENTIALS and not dialog.status:
             dialog.set_status(status, message)
         dialog.request("ACK", branch=status != OK and dialog.id)
-        if status == UNAUTHORIZED:
+        if status in CREDENTIALS:
             dialog.remote = first_remote
-            dialog.request("INVITE", self._credentials(message, dialog.target), self.phones.sdp(self), dialog.id)
+            dialog.request("INVITE", self.credentials(status, message, "INVITE", dialog.target), self.phones.sdp(self),
+                           dialog.id)
 
-    def _credentials(self, challenge, uri):
+    def credentials(self, status, challenge, method, uri):
         realm, nonce = (re.search(f'{name}="(.*?)"', challenge)[1] for name in ("realm", "nonce"))
-        response = md5(md5(self.name, realm, self.name), nonce, md5("INVITE", uri))
-        return (f'Proxy-Authorization: Digest username="{self.name}", realm="{realm}", nonce="{nonce}", uri="{uri}", '
+        response = md5(md5(self.name, realm, self.name), nonce, md5(method, uri))
+        return (f'{CREDENTIALS[status]}: Digest username="{self.name}", realm="{realm}", nonce="{nonce}", uri="{uri}", '
                 f'response="{response}"\n')
 
 

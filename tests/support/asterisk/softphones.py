@@ -120,6 +120,9 @@ class Party:
                            self.phones.sdp(self), dialog.id)
         return dialog
 
+    def tick(self):
+        """Runs at least once per AUDIO_INTERVAL, for a subclass's timers."""
+
     def find(self, number):
         """Returns the last call to this number that the party has received, or None."""
         return next((dialog for dialog in reversed(self.received) if dialog.number == number), None)
@@ -246,6 +249,8 @@ class Softphones:
                 with self.changed:
                     for key, _ in ready:
                         key.data.receive()
+                    for party in self:
+                        party.tick()
                     if self._audio and time.monotonic() >= audio_due:
                         audio_due = time.monotonic() + AUDIO_INTERVAL
                         self._send_audio(next(sequence))
