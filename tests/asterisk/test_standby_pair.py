@@ -3,23 +3,36 @@
 import json
 import os
 import re
+import signal
+import time
 
 import pytest
 
 from support.asterisk.deployments import FORBIDDEN, PAGE, DeploymentTest, recipe, route
-from support.asterisk.lan_pbxs import path_of
+from support.asterisk.dialplans import example
+from support.asterisk.lan_pbxs import PHONES_HOST, path_of
 from support.asterisk.metered_office import number_on, reported
 from support.asterisk.pbx import Manager, read, write
-from support.asterisk.softphones import UNAVAILABLE
+from support.asterisk.softphones import OK, UNAVAILABLE
 from support.documents import text_of
-from support.harness import alive, eventually, run
+from support.harness import alive, assert_latency, eventually, run
 from support.limit_callers import in_use
 
 pytestmark = pytest.mark.slow
 
+USERS = ("201", "202")
+EXPIRY = 20  # The page's maximum_expiration, scaled down, in seconds.
+
+
+def stated(pattern):
+    return re.search(pattern, text_of(PAGE))[1]
+
 
 class StandbyPair(DeploymentTest):
+    """The phones and the trunk register. The standby has given up on its trunk before each failover."""
+
     DIALPLAN = """[from-pstn]
+exten => _2XX,1,Dial(PJSIP/${EXTEN})
 exten => 500,1,Gosub(tally-request,s,1("recall,blacklist,of=agi_callerid"))
  same => n,ExecIf($["${blacklist}" != ""]?Hangup(21))
  same => n,AGI(${TALLY}/count,tickets,wait=${WAIT})
@@ -27,11 +40,51 @@ exten => 500,1,Gosub(tally-request,s,1("recall,blacklist,of=agi_callerid"))
  same => n,Busy(1)
 [from-internal]
 """
+    GLOBALS = {"TALLY_MONTHLY_MINUTES": 500, "WAIT": "20s"}
+    PHONE = """[{name}](endpoint)
+context = from-internal
+rtp_timeout = 20
+aors = {name}
+auth = {name}
+[{name}]
+type = auth
+username = {name}
+password = {name}
+[{name}]
+type = aor
+max_contacts = 1
+minimum_expiration = 1
+{expiry_setting} = {expiry}
+qualify_frequency = {expiry}
+"""
+    TRUNK = """[trunk1](endpoint)
+context = from-pstn
+rtp_timeout = 20
+aors = trunk1
+[trunk1]
+type = aor
+contact = sip:{address}
+qualify_frequency = 3600
+[carrier]
+type = registration
+server_uri = sip:{address}
+client_uri = sip:account@{host}
+retry_interval = 1
+max_retries = 1
+{setting}
+"""
 
-    def set_up(self, machines, active):
+    def endpoints(self, registration_setting):
+        phones = "".join(self.PHONE.format(name=name, expiry_setting=stated(r"set `(\w+) = 60` in each phone's AOR"),
+                                           expiry=EXPIRY) for name in USERS)
+        trunk = self.TRUNK.format(address=self.carrier.address, host=PHONES_HOST, setting=registration_setting)
+        return f"[global]\ntype = global\nmax_initial_qualify_time = 1\n{phones}{trunk}"
+
+    def set_up(self, machines, active, registration_setting=""):
         """The first two machines run Asterisk, and a third is a witness. `active` is 0 or 1."""
-        self.floating = re.search(r"`bind = (\S+)`", text_of(PAGE))[1]
-        self.plug_in_phones(("201", "202", "trunk1"), self.floating)
+        self.floating = stated(r"`bind = (\S+)`")
+        self.plug_in_phones((*USERS, "trunk1"), self.floating)
+        self.carrier = self.phones["trunk1"]
         self.members = [self.machine(number, host=self.host(number), start=False) for number in range(1, machines + 1)]
         for witness in self.members[2:]:
             write(witness.folder, tally=read(witness.conf).replace("workers = 1", "workers = 0"))
@@ -39,25 +92,75 @@ exten => 500,1,Gosub(tally-request,s,1("recall,blacklist,of=agi_callerid"))
         for node in self.members[:2]:
             node.start()
         self.join_all(self.members)
-        endpoints = self.phones.endpoints(lambda name: "from-pstn" if name == "trunk1" else "from-internal")
-        setting, value = re.search(r"`net\.(\S+) = (\d)`", text_of(PAGE)).groups()
-        self.keepalived = []
+        setting, value = stated(r"`net\.(\S+ = \d)`").split(" = ")
+        self.dialplan = self.DIALPLAN + example("recipes.md", "_11[02]") + route("_0X.", "national", 2)
         for node in self.members[active], self.members[1 - active]:
             node.host.sysctl(setting.replace(".", "/"), value)
-            pbx = self.asterisk(node.host, self.floating, endpoints.replace("aors =", "rtp_timeout = 20\naors ="), node,
-                                self.DIALPLAN + route("_0X.", "national", 2), TALLY_MONTHLY_MINUTES=500, WAIT="20s")
-            pbx.node, inside = node, pbx.root.removeprefix(pbx.chroot)
-            write(node.folder, keepalived=recipe("keepalived").replace(
-                "/usr/sbin/asterisk", f"{path_of('chroot')} {pbx.chroot} asterisk -C {inside}/etc/asterisk.conf"))
-            self.keepalived.append(self.serve(node.host, "keepalived", "--dont-fork", "--log-console", "--no-syslog",
-                                              "--use-file", os.path.join(node.folder, "keepalived.conf")))
+            pbx = self.asterisk(node.host, self.floating, self.endpoints(registration_setting), node, self.dialplan,
+                                **self.GLOBALS)
+            pbx.node = node
+            self.start_keepalived(pbx)
             self.wait_active(self.pbxs[0])
         self.old, self.new = self.pbxs
+        for user in USERS:
+            self.phones[user].register()
         self.old.node.ctl("remember", "blacklist=spam", "--of", "0305550199")
         self.assertEqual([self.ticket(self.old), self.ticket(self.old)], ["FINAL 1", "FINAL 2"])
         self.talk("201", payer="201")[0].hang_up()
         self.assertBilled(self.new.node)
         self.wait_slots_free()
+        self.wait_given_up(self.new)
+
+    def start_keepalived(self, pbx):
+        console = f"{path_of('chroot')} {pbx.chroot} asterisk -C {pbx.root.removeprefix(pbx.chroot)}/etc/asterisk.conf"
+        script = os.path.join(pbx.node.folder, "takeover.conf")
+        write(pbx.node.folder, takeover=recipe("sh").replace("/usr/sbin/asterisk", console),
+              keepalived=recipe("keepalived").replace("/usr/sbin/asterisk", console)
+              .replace(stated(r"Save it as `(\S+)`"), script))
+        run(*stated(r"run `(chmod \d+)`").split(), script)
+        pbx.keepalived = self.serve(pbx.host, "keepalived", "--dont-fork", "--log-console", "--no-syslog",
+                                    "--use-file", os.path.join(pbx.node.folder, "keepalived.conf"))
+
+    def stop_keepalived(self, pbx):
+        pid, = read(f"/proc/{pbx.keepalived.pid}/task/{pbx.keepalived.pid}/children").split()
+        os.kill(int(pid), signal.SIGTERM)
+
+    def wait_trunk_unreachable(self, pbx):
+        eventually(lambda: re.search(r"trunk1/.* Unavail", pbx.ami.cli("pjsip show contacts")), 60, "a probe fails")
+
+    def wait_given_up(self, pbx):
+        self.wait_trunk_unreachable(pbx)
+        eventually(lambda: "Maximum retries reached" in pbx.log(), 90, "the standby gives up registering")
+
+    def registrations(self):
+        return self.carrier.requests.count(("REGISTER", self.floating))
+
+    def connects(self, party, number):
+        time.sleep(0.2)  # Paces the attempts of eventually().
+        call = party.call(number)
+        with self.phones.changed:  # While the address moves, nobody responds.
+            self.phones.changed.wait_for(lambda: call.status, 2)
+        return call.status == OK and call.hang_up()
+
+    def fail_over(self, stop, delay=0):
+        """Calls stop(), and checks the page's times, plus the delay that the page states for this kind of failure."""
+        registrations = self.registrations()
+        stop()
+        stopped = time.monotonic()
+
+        def check(what, condition, limit):
+            eventually(condition, limit + 40, what)
+            print(f"{what} after {time.monotonic() - stopped:.1f} s")
+            assert_latency(time.monotonic() - stopped, limit + delay, what)
+        self.wait_active(self.new)
+        check("an emergency call connects", lambda: self.connects(self.phones["201"], "112"),
+              int(stated(r"emergency calls \| Within (\d+) s")))
+        check("the trunk registers", lambda: "Registered" in self.new.ami.cli("pjsip show registrations").split(),
+              int(stated(r"new registration \| Within (\d+) s")))
+        self.assertGreater(self.registrations(), registrations)
+        for user in USERS:
+            check(f"{user} can be called", lambda: self.connects(self.carrier, user), EXPIRY + 10)
+        self.new.wait_idle()
 
     def wait_slots_free(self):
         eventually(lambda: not in_use(self.new.node, "trunk1"), 60, "the trunk's slots are free")
@@ -98,8 +201,7 @@ exten => 500,1,Gosub(tally-request,s,1("recall,blacklist,of=agi_callerid"))
         self.talk("201", payer="201")[0].hang_up()
         self.assertIsNone(at_carrier.ended)
         call.hang_up()
-        eventually(lambda: not alive(self.old.pid), 60, "Asterisk stops")
-        self.wait_active(self.new)
+        self.fail_over(lambda: eventually(lambda: not alive(self.old.pid), 60, "Asterisk stops"))
         self.wait_slots_free()
         self.check_new_pbx("FINAL", "FINAL")
         self.assertBilled(*self.members)
@@ -107,8 +209,7 @@ exten => 500,1,Gosub(tally-request,s,1("recall,blacklist,of=agi_callerid"))
     def test_a_call_that_loses_its_address_keeps_its_slot_until_its_audio_times_out(self):
         self.set_up(2, active=0)
         call, at_carrier = self.talk("202")
-        stop, = read(f"/proc/{self.keepalived[0].pid}/task/{self.keepalived[0].pid}/children").split()
-        run("kill", stop)
+        self.stop_keepalived(self.old)
         self.wait_active(self.new)
         call.hang_up()
         self.assertEqual((in_use(self.new.node, "trunk1"), at_carrier.ended), (1, None))
@@ -116,14 +217,42 @@ exten => 500,1,Gosub(tally-request,s,1("recall,blacklist,of=agi_callerid"))
         self.wait_slots_free()
         eventually(lambda: reported(self.new.node, "minutes") == {"201": 1, "202": 1}, 60, "a bill")
 
+    def test_each_asterisk_crashes_in_turn_and_then_one_hangs(self):
+        self.set_up(2, active=0, registration_setting=stated(r"`(\w+ = 1)` in the registration"))
+        for _ in range(2):
+            self.fail_over(self.old.kill)
+            self.talk("202", payer="202")[0].hang_up()
+            self.old.start()
+            self.load_dialplan(self.old, self.old.node, self.dialplan, **self.GLOBALS)
+            self.old, self.new = self.new, self.old
+            self.wait_given_up(self.new)
+        self.fail_over(lambda: os.kill(self.old.pid, signal.SIGSTOP), int(stated(r"needs (\d+) s more")))
+        self.old.kill()
+        self.check_new_pbx("FINAL", "FINAL")
+        self.assertBilled(*self.members)
+
+    def test_a_standby_that_was_active_earlier_reaches_the_trunk_and_the_phones(self):
+        """Only keepalived stops, so each Asterisk keeps what it knows of the trunk and the phones."""
+        self.set_up(2, active=0)
+        self.fail_over(lambda: self.stop_keepalived(self.old))
+        self.start_keepalived(self.old)
+        self.old, self.new = self.new, self.old
+        self.new.ami.cli("pjsip qualify trunk1")
+        self.wait_trunk_unreachable(self.new)
+        self.fail_over(lambda: self.stop_keepalived(self.old))
+        self.check_new_pbx("FINAL", "FINAL")
+        self.assertBilled(*self.members)
+
     def check_power_cut(self, ticket):
         lost = [self.talk("202") for _ in range(2)]
-        self.old.host.set_cable(False)
-        self.keepalived[0].kill()
-        self.old.kill()
-        self.old.node.kill()
-        self.wait_active(self.new)
-        self.assertEqual(in_use(self.new.node, "trunk1"), len(lost))
+
+        def cut_power():
+            self.old.host.set_cable(False)
+            self.old.keepalived.kill()
+            self.old.kill()
+            self.old.node.kill()
+            self.assertEqual(in_use(self.new.node, "trunk1"), len(lost))
+        self.fail_over(cut_power)
         self.wait_slots_free()
         self.check_new_pbx(ticket, "PROVISIONAL")
         self.assertIsNone(reported(self.new.node, "minutes"))

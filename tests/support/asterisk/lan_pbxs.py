@@ -14,7 +14,8 @@ from support.machines import Lan, Space
 from support.netns import Host, Namespace
 
 PHONES_HOST = "192.0.2.254"
-MODULES = ("res_pjsip_header_funcs", "res_pjsip_endpoint_identifier_ip", "func_hangupcause")
+MODULES = ("res_pjsip_header_funcs", "res_pjsip_endpoint_identifier_ip", "res_pjsip_registrar",
+           "res_pjsip_outbound_registration", "func_hangupcause")
 
 
 def path_of(program):
@@ -92,9 +93,13 @@ class LanTest(JoinTest):
         self.server_logs.append(log := os.path.join(self.folder, f"asterisk-{host.address}.log"))
         os.symlink(os.path.join(pbx.root, "log", "full"), log)
         self.addCleanup(lambda: os.replace(shutil.copy(log, f"{log}.copy"), log))  # close() deletes the original.
-        pbx.use(node, f"{dialplan}[sentinel]\nexten => s,1,Answer()\n", [BASE_INCLUDE], **variables)
+        self.load_dialplan(pbx, node, dialplan, **variables)
         self.pbxs.append(pbx)
         return pbx
+
+    def load_dialplan(self, pbx, node, dialplan, **variables):
+        """A restarted Asterisk needs this again."""
+        pbx.use(node, f"{dialplan}[sentinel]\nexten => s,1,Answer()\n", [BASE_INCLUDE], **variables)
 
     def serve(self, host, program, *arguments, **env):
         """Runs a server on the host, with a /run of its own. Killing the returned process ends all of its processes."""
