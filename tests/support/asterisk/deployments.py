@@ -1,4 +1,4 @@
-"""Test fixture for the recipes of deployments.md: calls on a private LAN, and a ledger of those that must be billed."""
+"""Test fixture for the recipes of deployments.md: calls on a private LAN, and a ledger of the calls to bill."""
 
 import math
 from collections import Counter
