@@ -168,10 +168,20 @@ static void add_merged_logs(json_t *commands, const struct gap_entry *e,
     globfree(&merged);
 }
 
+/* A join takes over the gaps from restores, although the log that it sets aside lacks their calls. */
+static bool may_include_restore(const struct gap_entry *e)
+{
+    const struct shortfall *s = &e->shortfall;
+
+    return gap_entry_affects_bills(e) &&
+           (s->cause == SHORTFALL_JOIN ||
+            (s->cause == SHORTFALL_UNMERGED && s->note.gap.cause == UNMERGED_LOST));
+}
+
 json_t *gap_remedy_commands(const struct gap_entry *e)
 {
     const enum shortfall_cause cause = e->shortfall.cause;
-    const bool has_former_log = cause == SHORTFALL_JOIN || cause == SHORTFALL_RESTORE;
+    const bool needs_restores = cause == SHORTFALL_RESTORE || may_include_restore(e);
     char state_dir[PATH_MAX], dir[PATH_MAX];
     json_t *commands = json_array();
 
@@ -179,8 +189,10 @@ json_t *gap_remedy_commands(const struct gap_entry *e)
         getcwd(state_dir, sizeof state_dir) == NULL)
         return commands;
     for (unsigned next = 0;
-         has_former_log &&
-         gap_next_old_dir(state_dir, cause == SHORTFALL_RESTORE, &next, dir);)
+         cause == SHORTFALL_JOIN && gap_next_old_dir(state_dir, false, &next, dir);)
+        add_commands(commands, e, dir);
+    for (unsigned next = 0;
+         needs_restores && gap_next_old_dir(state_dir, true, &next, dir);)
         add_commands(commands, e, dir);
     /* The calls of a merged log are in the node's own. */
     if (cause == SHORTFALL_JOIN && !gap_entry_affects_bills(e))
@@ -188,6 +200,17 @@ json_t *gap_remedy_commands(const struct gap_entry *e)
     else
         add_commands(commands, e, state_dir);
     return commands;
+}
+
+const char *gap_remedy_caveat(const struct gap_entry *e)
+{
+    char state_dir[PATH_MAX], dir[PATH_MAX];
+
+    return may_include_restore(e) && getcwd(state_dir, sizeof state_dir) != NULL &&
+                   gap_next_old_dir(state_dir, true, &(unsigned){0}, dir)
+               ? "The state directory from before a restore has the calls that the restore lost. "
+                 "It also repeats earlier calls, so bill each call once. "
+               : "";
 }
 
 const char *gap_remedy_introduction(const struct gap_entry *e)

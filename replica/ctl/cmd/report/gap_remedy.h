@@ -12,7 +12,9 @@ struct gap_remedy gap_remedy_of(const struct gap_entry *e);
 /* Returns a new array of the commands that list the usage of the gap's time: first from each former
  * log that may have it, then from the working directory. It is empty for another node's gap. */
 json_t *gap_remedy_commands(const struct gap_entry *e);
-/* Returns the words that precede those commands. */
+/* Returns sentences about the logs that those commands read, followed by a space, or "". */
+const char *gap_remedy_caveat(const struct gap_entry *e);
+/* Returns the words that precede the commands. */
 const char *gap_remedy_introduction(const struct gap_entry *e);
 
 #endif
