@@ -1,12 +1,14 @@
 // Filters and sorts the rows of Phones and Bill in the page, without a request.
 import {element} from "./dom.js";
-import {searchTerms} from "./search.js";
+import {callerOf, searchTerms} from "./search.js";
 
 /**
  * @typedef {Record<string, any>} Row
  * @typedef {(a: Row, b: Row) => number} Comparison
  * @typedef {{member: string, title: string, compare?: Comparison}} Column Without `compare`, it has numbers.
  */
+
+const FULL_NUMBER = /\d{7}/;
 
 /** Puts 101 before 1001. */
 export const comparePhones = new Intl.Collator([], {numeric: true}).compare;
@@ -28,11 +30,13 @@ const folded = text => text.normalize().toLowerCase();
  */
 export function phoneMatcher(text) {
     const wanted = folded(text), terms = [...searchTerms(text)].map(folded);
+    // Only a full phone number is stored without its leading zeros, so 0201 does not select the extension 201.
+    const extensionTerms = callerOf(text) ? [wanted, text.replace(/\(0\)|\D/g, "")] : terms;
 
     if (isSitePrefix(text))
         return (phone = "") => folded(phone).startsWith(wanted);
-    return (phone = "", label = "") =>
-        terms.some(term => folded(phone).includes(term)) || folded(label).includes(wanted);
+    return (phone = "", label = "") => folded(label).includes(wanted) ||
+        (FULL_NUMBER.test(phone) ? terms : extensionTerms).some(term => folded(phone).includes(term));
 }
 
 /** The column by which a table is sorted. It starts with the first. */

@@ -109,6 +109,15 @@ class Labels(HotelConsoleTest):
             ["b-1001", "30", "0", "30", "so far", "30", "0", "0", HOSTILE],
             ["b-201", "11", "0", "11", "so far", "0", "4", "7", "'=Sales"]])
 
+    def test_the_bill_s_filter_drops_leading_zeros_only_for_full_phone_numbers(self):
+        for phone, minutes in ("0201", 1), ("201", 2), ("1201", 4), ("49305550100", 8):
+            self.count_call(minutes, phone=phone)
+        self.visit("bill?month=2027-03")
+        self.wait_rows("#bill tfoot", "Total 15 0 15")
+        for text, phone, minutes in ("0201", "0201", 1), ("030 555", "49305550100", 8), ("02 01", "0201", 1):
+            self.fill("#bill-filter", text)
+            self.wait_rows("#bill :is(tbody th, tfoot)", phone, f"Total {minutes} 0 {minutes}")
+
     def test_a_printed_bill_has_the_columns_of_all_routes(self):
         for route in "abroad", "international-zo", "local", "longdistance", "mobile", "national", "premium", "tollfree":
             self.count_call(2, route)
@@ -129,6 +138,10 @@ class Labels(HotelConsoleTest):
         self.wait_rows("#bill :is(tbody th, tfoot)", *rooms[:100], "Total 210 0 210")
         self.assertEqual([row[0] for row in self.download_rows("#bill-download")[1:]], rooms)
         self.click("#bill-view .more")
+        self.wait_rows("#bill tbody th", *rooms)
+        self.fill("#bill-filter", "b")
+        self.wait_rows("#bill tbody th", *rooms[:100])
+        self.window.run("dispatchEvent(new Event('beforeprint'))")
         self.wait_rows("#bill tbody th", *rooms)
 
     def test_labels_need_the_right_to_read_their_list(self):
