@@ -60,6 +60,13 @@ class Bills(FrontDesk):
         self.assertIn("exact name", said)
         self.assertNotIn("another quota", said)
 
+    def test_an_empty_bill_names_the_global_that_counts_minutes(self):
+        self.assertEqual(dial_itemized(self.server, "b-201", {"MONTHLY_CALLS": "100"}, 5), "allowed")
+        for options in (), ("--of", "b-201"), ("--prefix", "b-"):
+            self.assertIn("only if TALLY_MONTHLY_MINUTES is set", self.server.ctl("bill", *options).stderr)
+        self.assertEqual(dial_itemized(self.server, "b-201", RULES, 5), "allowed")
+        self.assertEqual(self.server.ctl("bill").stderr, "")
+
     def test_a_token_needs_the_rights_of_a_stay(self):
         self.use_readme_rules()
         for user in "unread", "current", "prepaid":
