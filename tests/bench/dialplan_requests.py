@@ -2,20 +2,18 @@
 
 import collections
 import contextlib
-import os
 import re
 import statistics
 from collections.abc import Callable, Iterator
-from pathlib import Path
 
 import real_asterisk
 from alternatives import POSTGRES_BIN, running_mock, running_postgres
 from delay_proxy import DelayProxy
 from figures import Report, Series
 from processes import Failed
-from real_asterisk import Asterisk, odbc_driver, running_asterisk
+from real_asterisk import Asterisk, include_path, odbc_driver, running_asterisk
 from rivals import Measured, new_folder
-from support.harness import BIN, ROOT, free_port
+from support.harness import free_port
 from support.http_api import ADMIN, api_settings, wait_serving
 
 ROUND_TRIP_MS = 20
@@ -78,12 +76,6 @@ def running_node(name: str, programs: str, api_port: int) -> Iterator[int]:
         yield node.port
 
 
-def include_file(programs: str) -> str:
-    """Return the include file of the source tree in which `programs` were built."""
-    tree = Path(ROOT) if programs == BIN else Path(os.path.realpath(programs)).parents[1]
-    return (tree / "deploy" / "asterisk" / "extensions_tally.conf").read_text(encoding="utf-8")
-
-
 def measure(asterisk: Asterisk, name: str, calls: int) -> tuple[float, float]:
     """Place calls one after another. Return Asterisk's CPU time per call, and the request's median time, in ms."""
     times, used = [], asterisk.cpu()
@@ -114,8 +106,8 @@ def start_servers(stack: contextlib.ExitStack, builds: list[tuple[str, str]],
     def use(build: str, route: str) -> None:
         settings = (f"[globals]\nROUTE={route}\nMOCK=agi://127.0.0.1:{mock[route]}\n"
                     f"API=http://pbx:{ADMIN}@127.0.0.1:{api[route]}\n")
-        include = include_file(dict(builds)[build]).replace(":4573", f":{nodes[build][route]}")
-        asterisk.use(settings + DIALPLAN + include)
+        include = include_path(dict(builds)[build], "extensions_tally.conf").read_text(encoding="utf-8")
+        asterisk.use(settings + DIALPLAN + include.replace(":4573", f":{nodes[build][route]}"))
 
     # As on a PBX in use, another call holds a slot, so the watcher is already running.
     for build in nodes:

@@ -1,12 +1,14 @@
 """What a SIP call with all five outbound rules costs Asterisk, beside a call without rules.
 
 Both are measured in a dialplan with the structure of FreePBX 17, and in a route that only dials.
-One AMI client receives all events."""
+One AMI client receives all events. With --baseline, calls are also placed with that build and its include files."""
 
 import collections
 import contextlib
+import itertools
 import os
 import time
+from collections.abc import Iterator
 
 import real_asterisk
 from figures import Report, Series
@@ -14,16 +16,19 @@ from processes import Failed, cpu_seconds
 from rivals import Measured, new_folder
 from support.asterisk.freepbx_office import FreepbxOffice
 from support.asterisk.metered_office import MeteredOffice, number_on, reported
-from support.asterisk.pbx import write
+from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, write
 from support.asterisk.rules_office import PlainOffice
 from support.asterisk.softphones import OK
+from support.harness import BIN
 
 PHONES = [str(phone) for phone in range(120, 140)]
 RULES = {"TALLY_BARRED": "barred", "TALLY_MONTHLY_CALLS": "9000,201=5", "TALLY_MONTHLY_MINUTES": "9000,201=5",
          "TALLY_PREPAID": ",".join(PHONES), "TALLY_FRAUD_CAP": "9000,for=1h"}
-RULED, UNRULED, PLAIN = "five rules", "no rules", "no include files"
-FREEPBX_SETUPS = {RULED: RULES, UNRULED: {}, PLAIN: {"includes": (), "override": None}}
-ROUTE_SETUPS = {RULED: RULES, PLAIN: {"includes": (), "update": (r".*tally-rules.*\n|,U\(tally-answered\)", "")}}
+RULED, UNRULED, PLAIN, OTHER_BUILD = "five rules", "no rules", "no include files", "other build"
+FREEPBX_SETUPS = {RULED: RULES | {"includes": (BASE_INCLUDE, FREEPBX_INCLUDE)},
+                  UNRULED: {}, PLAIN: {"includes": (), "override": None}}
+ROUTE_SETUPS = {RULED: RULES | {"includes": (BASE_INCLUDE,)},
+                PLAIN: {"includes": (), "update": (r".*tally-rules.*\n|,U\(tally-answered\)", "")}}
 CPU, STEPS, REQUESTS = "Asterisk's CPU time", "dialplan steps", "requests"
 PAUSE_SECONDS = 0.05  # The phones do not repeat an INVITE that Asterisk ignores while its event queues are long.
 GUARD_SECONDS = 5.5  # A guard outlasts its call by up to 5 s.
@@ -59,6 +64,16 @@ def measure(office: MeteredOffice) -> dict[str, float]:
     return {name: cost / len(PHONES) for name, cost in costs.items()}
 
 
+@contextlib.contextmanager
+def running_node(name: str, programs: str) -> Iterator[Measured]:
+    node = Measured(new_folder(name), scripts="")
+    node.programs = programs
+    with contextlib.closing(node.start()):
+        for phone in PHONES:
+            node.ctl("add", "prepaid", "-10000", "--of", phone, "--reason", "payment")
+        yield node
+
+
 def outbound_rules(report: Report, settings) -> None:
     if why := real_asterisk.missing():
         report.note(f"rows for the outbound rules are left out: {why}")
@@ -70,21 +85,25 @@ def outbound_rules(report: Report, settings) -> None:
 
 def compare(report: Report, settings, route: str, office_type: type[MeteredOffice], setups: dict[str, dict]) -> None:
     costs = collections.defaultdict(Series)
-    with (contextlib.closing(Measured(new_folder("rules"), scripts="").start()) as node,
-          contextlib.closing(office_type(17)) as office):
+    with contextlib.ExitStack() as stack:
+        own = stack.enter_context(running_node("rules", BIN))
+        nodes = dict.fromkeys(setups, own)
+        if settings.baseline:
+            includes = [str(real_asterisk.include_path(settings.baseline, name)) for name in setups[RULED]["includes"]]
+            setups = setups | {OTHER_BUILD: RULES | {"includes": includes}}
+            nodes[OTHER_BUILD] = stack.enter_context(running_node("rules-baseline", settings.baseline))
+        office = stack.enter_context(contextlib.closing(office_type(17)))
         write(office.pbx.folder, cli="", logger="[logfiles]\nfull => warning,error,verbose(0)\n")
         office.start().ami.action("Events", EventMask="on")
-        for phone in PHONES:
-            node.ctl("add", "prepaid", "-10000", "--of", phone, "--reason", "payment")
-        office.use(node)
+        office.use(own)
         measure(office)  # The first calls start threads and fill caches.
         for number in range(settings.rounds):
             report.say(f"calls with outbound rules, round {number + 1} of {settings.rounds}")
             for setup in list(setups)[::-1 if number % 2 else 1]:
-                office.use(node, **setups[setup])
+                office.use(nodes[setup], **setups[setup])
                 for name, cost in measure(office).items():
                     costs[name, setup].add(cost)
-        for quota in "outbound", "toll-fraud", "minutes", "prepaid":
+        for node, quota in itertools.product(set(nodes.values()), ("outbound", "toll-fraud", "minutes", "prepaid")):
             if (totals := reported(node, quota)) != dict.fromkeys(PHONES, settings.rounds):
                 raise Failed(f"{quota} has not counted each call once: {totals}")
     for name, unit in (CPU, "ms"), (STEPS, ""), (REQUESTS, ""):

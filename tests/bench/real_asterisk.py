@@ -15,7 +15,7 @@ from pathlib import Path
 from processes import Failed, cpu_seconds
 from rivals import new_folder
 from support.asterisk.one_asterisk import RIG
-from support.harness import BUILD, ROOT, free_port, run
+from support.harness import BIN, BUILD, ROOT, free_port, run
 
 CHROOT = os.environ.get("ASTERISK_DIR") or os.path.join(BUILD, "asterisk")
 # The cheapest kind of channel. Port 9 would make it look like a watcher.
@@ -30,6 +30,12 @@ def missing() -> str | None:
     if not os.path.exists(os.path.join(CHROOT, "complete")):
         return f"there is no Asterisk: run `bash tests/asterisk/rig.sh install {CHROOT}`"
     return None
+
+
+def include_path(programs: str, name: str) -> Path:
+    """Return an include file of the source tree in which `programs` were built."""
+    tree = Path(ROOT) if programs == BIN else Path(os.path.realpath(programs)).parents[1]
+    return tree / "deploy" / "asterisk" / name
 
 
 def odbc_driver() -> str | None:

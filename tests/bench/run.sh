@@ -64,8 +64,8 @@
 #                      soak       10 minutes of calls; likewise
 #   --soak MINUTES   the soak besides, for so long
 #   --baseline DIR   the bin directory of another build, for the parts `asterisk`, `load`, `calls`, `http`, `mixed`,
-#                    `contention`, `log`, `replace`, `reports`, `state` and `stays`. `asterisk` also needs its
-#                    source tree, in DIR/../..
+#                    `contention`, `log`, `replace`, `reports`, `rules`, `state` and `stays`. `asterisk` and `rules`
+#                    also need its source tree, in DIR/../..
 #   --lines N        length of the list in the parts `replace`, `lists`, `state` and `lifecycle`; events in `reports`
 #                    and `history`
 #   --no-build       use what is in the build folder (TALLY_BUILD, build/ unless set) as it is
