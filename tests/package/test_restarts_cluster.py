@@ -19,11 +19,21 @@ from support.harness import ROOT, TMP, die_with_parent, eventually, run
 from support.machines import Lan
 from support.package.long_call_generator import SCRIPT
 from support.package.restart_test_helpers import (COUNTERS, DEB, DRAIN, EVENTS, HANGUP_SPREAD, HELD_CALLS, RATE,
-                                                  RestartTest, node_status, restart)
+                                                  RestartTest, install, node_status, restart, upgrade)
 
 pytestmark = pytest.mark.long
 
 PBX_CALLS = 10  # long-running Asterisk calls per node
+INVITED_CONF = """
+[node]
+state = /var/lib/tally
+user = tally
+
+[fastagi]
+listen = 0.0.0.0:4573
+allow = 127.0.0.0/8
+allow = 192.0.2.0/24
+"""
 MENU = """
 [script menu]
 step = answer
@@ -59,7 +69,9 @@ class StandaloneSite:
         open(os.path.join(folder, "resolv.conf"), "w", encoding="ascii").close()
 
 
-class Cluster(RestartTest):
+class ClusterTest(RestartTest):
+    """A subclass has `names` for its machines, and form_cluster()."""
+
     def setUp(self):
         super().setUp()
         run("bash", RIG, "install", DIRECTORY, limit=1800)
@@ -67,7 +79,9 @@ class Cluster(RestartTest):
         self.addCleanup(self.lan.close)
         folder = tempfile.mkdtemp(prefix="restarts-", dir=TMP)
         self.addCleanup(shutil.rmtree, folder, ignore_errors=True)
-        self.machines = [self.switch_on(name) for name in NAMES]
+        self.machines = [self.switch_on(name) for name in self.names]
+        for number, machine in enumerate(self.machines, 1):
+            self.lan.plug(machine.wait_up(), f"192.0.2.{number}")
         self.form_cluster()
         dialplan = os.path.join(folder, "extensions.conf")
         with open(dialplan, "w", encoding="ascii") as file:
@@ -75,22 +89,6 @@ class Cluster(RestartTest):
         self.rig = Rig(StandaloneSite(self.lan, folder), StandaloneSite.name, dialplan)
         self.addCleanup(self.rig.end)
         self.placed = 0
-
-    def form_cluster(self):
-        with open(os.path.join(ROOT, "deploy", "cluster.conf"), encoding="utf-8") as file:
-            conf = file.read() + ETCD + SCRIPT + MENU
-        for number, machine in enumerate(self.machines, 1):
-            self.lan.plug(machine.wait_up(), f"192.0.2.{number}")
-            machine.run("dpkg", "--install", machine.put(DEB))
-            key = json.loads(machine.sh("tallyctl --json key"))["key"]
-            conf = conf.replace(f"KEY-OF-{machine.name}", key)
-        for machine in self.machines:
-            machine.write("/etc/tally/tally.conf", conf)
-            machine.sh("""apt-get install -y --no-install-recommends etcd-server
-                tallyctl etcd >/etc/default/etcd
-                systemctl restart --no-block etcd""", limit=120)
-            restart(machine)
-        self.wait_healthy()
 
     def wait_healthy(self):
         """Wait until every node's status is "ok" with FINAL numbers, like the loop in deploy/docs/upgrades.md."""
@@ -106,7 +104,7 @@ class Cluster(RestartTest):
 
     def dial_until(self, stop):
         while not stop.wait(0.3):
-            self.dial(21 + self.placed % len(NAMES))
+            self.dial(21 + self.placed % len(self.names))
 
     def heard(self):
         return re.findall(r"app_verbose.c: +heard (\S+) (\d+) (.*)\.$", self.rig.log(), re.M)
@@ -122,15 +120,15 @@ class Cluster(RestartTest):
         self.assertEqual(sorted(self.rig.said()), sorted(number for _, number in counts[1::2]))
         self.assertLogged(self.machines[0], "pbx", counts)
 
-    def test_calls_survive_rolling_upgrades_restarts_and_killed_masters(self):
+    def check_calls_survive(self, events):
         self.create_counters(self.machines[0])
         for machine in self.machines:
             eventually(lambda: (status := node_status(machine))["counters"] == COUNTERS
                        and status["etcd"]["waiting"] == 0 or time.sleep(0.2), 300,
                        f"{machine.name} has all counters, and etcd has numbered them")
         self.wait_healthy()
-        for number in range(PBX_CALLS * len(NAMES)):
-            self.dial(11 + number % len(NAMES))
+        for number in range(PBX_CALLS * len(self.names)):
+            self.dial(11 + number % len(self.names))
         eventually(lambda: self.machines[0].sh("tallyctl get pbx", check=False).strip() == str(self.placed), 60,
                    "the Asterisk has calls on each node")
         held = [self.start_calls(machine, "hold", HELD_CALLS, HANGUP_SPREAD) for machine in self.machines]
@@ -141,7 +139,7 @@ class Cluster(RestartTest):
         dialer = threading.Thread(target=self.dial_until, args=(stop,))
         dialer.start()
         try:
-            for event in EVENTS:
+            for event in events:
                 for machine in self.machines:
                     self.run_event(machine, event, HELD_CALLS + PBX_CALLS)
                     self.wait_healthy()
@@ -154,9 +152,55 @@ class Cluster(RestartTest):
         for generator in held:
             generator.release()
         held_results = [call for generator in held for call in generator.calls()]
-        print(f"{len(held_results)} waiting calls, {node_status(self.machines[2])['counters']} counters; "
-              f"the Asterisk had {PBX_CALLS * len(NAMES)} waiting calls and {self.placed} in all")
+        print(f"{len(held_results)} waiting calls, {node_status(self.machines[-1])['counters']} counters; "
+              f"the Asterisk had {PBX_CALLS * len(self.names)} waiting calls and {self.placed} in all")
         self.assertAsteriskHeardAll()
         self.wait_healthy()
         self.assertCallsIntact(self.machines[0], held_results + new_results)
         self.assertLatencyBounded(new_results)
+
+
+class Cluster(ClusterTest):
+    names = NAMES
+
+    def form_cluster(self):
+        with open(os.path.join(ROOT, "deploy", "cluster.conf"), encoding="utf-8") as file:
+            conf = file.read() + ETCD + SCRIPT + MENU
+        for machine in self.machines:
+            machine.run("dpkg", "--install", machine.put(DEB))
+            key = json.loads(machine.sh("tallyctl --json key"))["key"]
+            conf = conf.replace(f"KEY-OF-{machine.name}", key)
+        for machine in self.machines:
+            machine.write("/etc/tally/tally.conf", conf)
+            machine.sh("""apt-get install -y --no-install-recommends etcd-server
+                tallyctl etcd >/etc/default/etcd
+                systemctl restart --no-block etcd""", limit=120)
+            restart(machine)
+        self.wait_healthy()
+
+    def test_calls_survive_rolling_upgrades_restarts_and_killed_masters(self):
+        self.check_calls_survive(EVENTS)
+
+
+@pytest.mark.platform
+class ReleasedPair(ClusterTest):
+    """Two nodes of the package TALLY_RELEASED_DEB, which have joined by an invitation."""
+
+    names = NAMES[:2]
+
+    def form_cluster(self):
+        for machine in self.machines:
+            install(machine, machine.put(os.environ["TALLY_RELEASED_DEB"]))
+            machine.write("/etc/tally/tally.conf", INVITED_CONF + SCRIPT + MENU)
+            restart(machine)
+        token = re.search(r"cluster join (\S+)", self.machines[0].sh("tallyctl cluster invite", limit=120))[1]
+        self.machines[1].run("tallyctl", "cluster", "join", token, limit=120)
+        self.wait_healthy()
+
+    def test_calls_survive_a_rolling_upgrade(self):
+        def releases():
+            return {node_status(machine)["version"] for machine in self.machines}
+        before, = releases()
+        self.check_calls_survive([upgrade])
+        after, = releases()
+        self.assertNotEqual(after, before)
