@@ -1,19 +1,24 @@
 """Runs the commands of deploy/docs/phones.md in order."""
 
 import re
-import shlex
 from pathlib import Path
 
 from support.front_desk import FrontDesk
-from support.harness import ROOT
+from support.itemized_calls import meter
+from support.page_examples import manual_page, run_examples
 
 
 class PhonesPage(FrontDesk):
-    def test_every_command_succeeds_without_a_warning(self):
+    def test_every_command_succeeds_without_a_warning_and_prints_what_the_page_shows(self):
         self.dial("201", 7, MONTHLY_MINUTES="500", MONTHLY_CALLS="100")
-        rooms = Path(self.folder, "rooms.csv")
-        rooms.write_text("Extension,Name\n201,Room 201\n202,Room 202\n", encoding="utf-8")
-        page = Path(ROOT, "deploy/docs/phones.md").read_text(encoding="utf-8").replace(rooms.name, str(rooms))
-        results = [self.server.ctl(*shlex.split(words)) for words in re.findall(r"(?m)^    tallyctl (.*)", page)]
+        self.check_out("201")
+        self.correct("201", "prepaid", -13, "paid")
+        meter(self.server, "201", 4, "minutes,per=month", "prepaid", route="abroad")
+        for minutes, route in (8, "abroad"), (30, "national"):
+            meter(self.server, "201", minutes, "minutes,per=month", route=route)
+        page, rooms = manual_page("phones.md"), Path(self.folder, "rooms.csv")
+        rooms.write_text(re.search(r"(?s)```csv\n(.*?)```", page)[1], encoding="utf-8")
+        results = run_examples(self, self.server, page.replace(rooms.name, str(rooms)))
         self.assertEqual({done.stderr for done in results}, {""})
-        self.assertRegex("".join(done.stdout for done in results), "(?s)493 minutes left.*Locked by.*7 to bill.*undone")
+        self.assertRegex("".join(done.stdout for done in results), "(?s)Locked by.*38 to bill.*undone.*Room 202")
+        self.assertNotIn("202", self.server.ctl("phones").stdout)

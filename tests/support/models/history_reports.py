@@ -1,4 +1,5 @@
-"""Checks the reports of all nodes after a History, against each other and against the bounds in reports.md."""
+"""Checks the reports of all nodes after a History, against each other and against the bounds in
+billing-reference.md."""
 
 import itertools
 import time

@@ -1,0 +1,74 @@
+"""Runs the commands of reports.md, billing-reference.md and gaps.md in deploy/docs."""
+
+from support.harness import call
+from support.itemized_calls import meter
+from support.limit_callers import LimitCall
+from support.page_examples import manual_page, run_examples
+from support.recorded_gaps import gaps
+from support.shifted_clock import DAY, HOUR
+from support.timed_nodes import NOVEMBER, TimedTest, wait_in_sync
+
+
+class BillingPages(TimedTest):
+    def setUp(self):
+        super().setUp()
+        self.pbx = self.timed_node("pbx", "[log]\nkeep-time = 70d")
+
+    def follow_gaps_page(self, node, title, *replacements):
+        """Returns the output of one section's commands."""
+        text = manual_page("gaps.md").partition(f"\n## {title}\n")[2].partition("\n## ")[0]
+        for old, new in ("2026-", "2037-"), ("/var/lib/tally", node.state), *replacements:
+            text = text.replace(old, new)
+        return "".join(done.stdout for done in run_examples(self, node, text))
+
+    def test_reports(self):
+        pbx = self.pbx
+        for minutes, call_id, quotas in ((4, "[abroad]1793728800.17", ("minutes,per=month", "prepaid")),
+                                         (8, "[abroad]1793815200.52", ("minutes,per=month",)),
+                                         (30, "[national]1793901600.96", ("minutes,per=month",))):
+            for quota in quotas:
+                call(pbx, "count", (*quota.split(","), "of=201", f"by={minutes}",
+                                    f"call-details={60 * minutes}//{call_id}"))
+        meter(pbx, "202", 22, "minutes,per=month", route="national")
+        meter(pbx, "202", 3, "minutes,per=month")
+        call(pbx, "count", ("outbound", "of=201", "per=month"))
+        call(pbx, "count", ("faxes-20371102",))
+        self.clock.set(NOVEMBER + 30 * DAY + HOUR)
+        LimitCall(pbx, "trunk1=30").end()
+        results = run_examples(self, pbx, manual_page("reports.md").replace("--format excel", "--format csv"))
+        # No site has a prefix here.
+        self.assertEqual({done.stderr for done in results if "--prefix" not in done.args}, {""})
+
+    def test_billing_reference(self):
+        pbx = self.pbx
+        meter(pbx, "401", 1, "minutes,per=month")
+        pbx.ctl("check-out", "401")
+        pbx.ctl("add", "card", "-30", "--of", "401", "--per", "none", "--reason", "paid")
+        meter(pbx, "401", 7, "card", "minutes,per=month")
+        results = run_examples(self, pbx, manual_page("billing-reference.md"))
+        self.assertIn("20 used, 5 prepaid, 15 to bill", "".join(done.stdout for done in results))
+
+    def test_the_gap_of_a_join(self):
+        branch = self.timed_node("branch")
+        meter(branch, "301", 12, "minutes,per=month")
+        branch.join_cluster_of(self.pbx, "--add")
+        wait_in_sync(self.pbx, branch)
+        self.assertEqual(self.pbx.ctl("bill", "--month", "2037-11", check=False).returncode, 4)
+        self.assertRegex(self.follow_gaps_page(branch, "After a join"), r"phone +301 +12 +0 +12")
+
+    def test_the_gap_of_a_restore_and_its_dismissal(self):
+        pbx = self.pbx
+        meter(pbx, "201", 5, "minutes,per=month")
+        self.clock.set(NOVEMBER + 9 * DAY + 4 * HOUR)
+        backup = pbx.back_up("--history", "yes")
+        self.clock.set(NOVEMBER + 9 * DAY + 15 * HOUR)
+        meter(pbx, "201", 12, "minutes,per=month")
+        pbx.kill()
+        self.clock.elapse(HOUR)
+        pbx.restore(backup, keep_old=True)
+        pbx.start()
+        self.assertRegex(self.follow_gaps_page(pbx, "After a restore"), r"total +201 +per=month +12 ")
+        self.assertEqual(pbx.ctl("bill", check=False).returncode, 4)
+        gap, = gaps(pbx, "restore")
+        self.follow_gaps_page(pbx, "List and dismiss gaps", ("3f9a1c2e", gap["id"]))
+        pbx.ctl("bill")
