@@ -13,6 +13,7 @@
 #   --no-install    look for no packages
 # VERSION is the version in CMakeLists.txt followed by the commit's time, count and hash, so that a package from a later
 # commit sorts higher. --release appends +deb12 or +deb13. Earlier packages are moved to previous/, beside the new one.
+# deploy/publish.py puts the results of --release and --portable into an APT repository.
 # Exit code: 0 built (its last line names the file), 1 something failed (it says what), 2 usage.
 set -eu
 
@@ -60,7 +61,7 @@ find_version() {
         # `git archive` gives every file the commit's time.
         say "no git history is available, so the version uses the time of the newest source file"
         # shellcheck disable=SC2086
-        times=$(cd "$top" && find $sources -type f -printf '%Ts\n') commit=''
+        times=$(cd "$top" && find $sources -name __pycache__ -prune -o -type f -printf '%Ts\n') commit=''
     fi
     changed=$(printf '%s\n' "$times" | sort -n | tail -n 1)
     version=$version+$(date -u -d "@$changed" +%Y%m%d%H%M%S)$commit

@@ -51,8 +51,8 @@ fi
 # Tests of upgrades build earlier releases, which need libraries that this one does not.
 release_libraries="libinih-dev"
 # Line by line: sanitizers and fuzzers; linters; clients and tools that tests drive; network namespaces and file systems;
-# the browser; chroots and booted machines; the package. Without dbus-x11, Chromium would pull in the system bus and
-# systemd, which add users.
+# the browser; chroots and booted machines; the package and its repository. Without dbus-x11, Chromium would pull in the
+# system bus and systemd, which add users.
 test_packages="$quick_packages git $release_libraries $redis_libraries $php_libraries $sipp_libraries $apache_libraries
     $haproxy_libraries $keepalived_libraries $kamailio_libraries
     clang libclang-rt-dev lld llvm
@@ -61,7 +61,7 @@ test_packages="$quick_packages git $release_libraries $redis_libraries $php_libr
     iproute2 nftables procps btrfs-progs
     dbus-x11 chromium chromium-headless-shell chromium-driver
     mmdebstrap debian-archive-keyring libsystemd-shared
-    $package_packages lintian"
+    $package_packages lintian apt-utils gpg gpg-agent gpgv"
 # These are unpacked instead of installed. tests/support/harness.py puts them on PATH.
 test_servers="apache2-bin etcd-server nginx prometheus redis-tools $php systemd-container sip-tester haproxy
     keepalived kamailio ${php%-cli}-common ${php%-cli}-curl ${php%-cli}-xml php-codesniffer"

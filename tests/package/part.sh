@@ -83,12 +83,14 @@ test_release() {
     step "package-$1-lintian" lint_in_root "$1" || :
     for_release=$(echo "$TALLY_BUILD/$1"/tally_*.deb)
     step "package-$1-newer" make_newer "$for_release" "$packages/$1-newer.deb" || return 0
-    test_machines "package-$1" "$1" "$TALLY_BUILD/debian-$1" "$for_release" "$packages/$1-newer.deb" etcd-server \
-        'not platform' tests/package/test_cluster_page.py tests/package/test_package.py tests/package/test_restarts.py
-    # A cluster of both releases, in which each machine runs the package for its own release.
+    offered_there='etcd-server ca-certificates'
+    test_machines "package-$1" "$1" "$TALLY_BUILD/debian-$1" "$for_release" "$packages/$1-newer.deb" "$offered_there" \
+        'not platform' tests/package/test_cluster_page.py tests/package/test_package.py tests/package/test_restarts.py \
+        tests/package/test_repository.py
+    # A cluster of both releases, in which each machine runs the package for its own release, and the keys that apt accepts.
     export TALLY_OTHER_DEBIAN="$TALLY_BUILD/debian" TALLY_OTHER_DEB="$deb"
-    test_machines package-mixed "$1" "$TALLY_BUILD/debian-$1" "$for_release" "$packages/$1-newer.deb" etcd-server \
-        platform tests/package/test_cluster_page.py
+    test_machines package-mixed "$1" "$TALLY_BUILD/debian-$1" "$for_release" "$packages/$1-newer.deb" "$offered_there" \
+        platform tests/package/test_cluster_page.py tests/package/test_repository.py
 }
 
 # build_released COMMIT DIRECTORY: builds the package of a release from the git history, unless it is there already.
@@ -182,7 +184,7 @@ prepare_package() {
     once package-build build_package || return
     once package-newer make_newer "$deb" "$newer" || return
     once package-lintian timeout --foreground 1200 lintian --fail-on error "$deb" || :
-    offered='etcd-server etcd-client libinih1' # The package of release 0.2.0 needs libinih1.
+    offered='etcd-server etcd-client ca-certificates libinih1' # The package of release 0.2.0 needs libinih1.
     [ "$(id -u)" -ne 0 ] || install_machines package bookworm "$TALLY_BUILD/debian" "$deb" "$offered" || :
 }
 

@@ -76,6 +76,8 @@ class PackageVersion(ServerTest):
             self.commit(time)
             versions.append(self.package())
         self.assertAscending("0.1.0", "0.1.0+deb13", *versions)
+        # --release appends these suffixes.
+        self.assertAscending(*(version + suffix for version in versions[-3:] for suffix in ("", "+deb12", "+deb13")))
 
     def test_a_commit_has_the_same_version_in_every_time_zone(self):
         self.assertEqual(self.package(), self.package(zone="JST-9"))
@@ -104,4 +106,8 @@ class PackageVersion(ServerTest):
         os.mkdir(export)
         run("tar", "-C", export, "-xf", archive)
         self.commit(NOON + 2)
+        # Python writes its cache when deploy/publish.py runs, which is no change of the source.
+        cache = os.path.join(export, "deploy", "__pycache__", "module.pyc")
+        run("install", "-D", "/dev/null", cache)
+        os.utime(cache, (NOON + 9, NOON + 9))
         self.assertAscending("0.1.0+deb13", earlier, self.package(export), self.package())
