@@ -6,7 +6,9 @@ import collections
 import contextlib
 import json
 import os
+import pathlib
 import re
+import shutil
 import sqlite3
 
 import pytest
@@ -244,6 +246,42 @@ class HotDesking(OnAPair):
             self.assertEqual(self.heard(calls), [LOGGED_IN, "agent-loggedoff", LATER])
         del desks["506"], desks["508"]
         self.assertEqual(self.desks(0, 1), desks | {"504": "606"})
+
+
+class PollingLoop(WithAsterisk):
+    PROGRAM = """
+import contextlib, time
+from tally import Hangup, serve
+
+def connect(call, node):
+    with contextlib.suppress(Hangup):
+        call.run("EXEC", "Dial", f"Local/{call.env['agi_extension']}@called/n")
+    call.get("DIALSTATUS")
+    status = call.get("DIALSTATUS")
+    with contextlib.suppress(Hangup):
+        call.run("EXEC", "NoOp", f"{call.env['agi_extension']} polls after {status}")
+    while not call.get("PAID"):
+        time.sleep(0.05)
+
+serve(connect)
+"""
+
+    def test_it_ends_with_the_call_whoever_has_ended_the_dial(self):
+        node = self.node(scripts="").start()
+        shutil.copy(os.path.join(EXAMPLES, "tally.py"), node.folder)
+        program = pathlib.Path(node.folder, "connect.py")
+        program.write_text(self.PROGRAM)
+        port = start_example(self, str(program), node)
+        self.start_asterisk()
+        self.pbx.use(node, f"{PARTIES}[in]\nexten => _X,1,AGI(agi://127.0.0.1:{port})\n"
+                     "[called]\nexten => 1,1,Answer()\n same => n,Wait(0.2)\n same => n,Hangup()\n"
+                     "exten => 2,1,Answer()\n same => n,Wait(3600)\n", [BASE_INCLUDE])
+        stays = self.calls.place("the called party leaves", "1@in", "200", stays=True)
+        leaves = self.calls.place("the caller leaves", "2@in", "200")
+        self.calls.wait(lambda: all(f"{n} polls after ANSWER" in self.pbx.log() for n in (1, 2)), "both calls poll")
+        self.assertFalse(stays.ended)
+        self.pbx.ami.send("Hangup", Channel=stays.channel)
+        self.calls.wait_ended([stays, leaves])
 
 
 class OtherDialplans(WithAsterisk):

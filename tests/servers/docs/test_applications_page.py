@@ -2,6 +2,7 @@
 
 import glob
 import io
+import itertools
 import json
 import os
 import re
@@ -93,6 +94,33 @@ class Calls(unittest.TestCase):
             call = self.call("201", responses + "200 result=1 (7)\n" * 2)
             self.assertRaises(tally.Hangup, call.run, "EXEC", "Dial", "PJSIP/202")
             self.assertEqual([call.get("ANSWEREDTIME"), call.get("ANSWEREDTIME")], ["7", "7"])
+
+    def poll(self, call, *variables):
+        """Returns how many reads succeed before Hangup, which must not come from the end of the responses."""
+        reads = 0
+        with self.assertRaises(tally.Hangup):
+            for variable in itertools.cycle(variables):
+                call.get(variable)
+                reads += 1
+        self.assertTrue(call.reader.getvalue()[call.reader.tell():], "the loop has outlived the call")
+        return reads
+
+    def test_after_a_caught_dial_a_polling_loop_ends_with_the_call(self):
+        dial, unset = "200 result=-1\n", "200 result=0\n"
+        for who_leaves, responses, variables, reads in (
+                ("the called party, then the caller", dial + 30 * unset + "HANGUP\n", ["PAID"], 31),
+                ("the caller", dial + "HANGUP\n", ["PAID"], 10),
+                ("the caller, before the response", "HANGUP\n" + dial, ["PAID", "CANCELED"], 20)):
+            with self.subTest(who_leaves):
+                call = self.call("201", responses + 50 * unset)
+                self.assertRaises(tally.Hangup, call.run, "EXEC", "Dial", "PJSIP/202")
+                self.assertEqual(self.poll(call, *variables), reads)
+                self.assertEqual(self.poll(call, "PAID"), 10)
+
+    def test_a_caller_who_leaves_just_after_the_called_party_does_not_interrupt_the_billing(self):
+        call = self.call("201", "200 result=-1\n200 result=1 (7)\nHANGUP\n" + "200 result=1 (7)\n" * 2)
+        self.assertRaises(tally.Hangup, call.run, "EXEC", "Dial", "PJSIP/202")
+        self.assertEqual([call.get("ANSWEREDTIME") for _ in range(3)], ["7"] * 3)
 
     def test_a_usage_text_does_not_shift_later_results(self):
         call = self.call("201", "520-Invalid command syntax.\nText\n520 End of proper usage.\n200 result=1 (12)\n")
