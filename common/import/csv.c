@@ -140,7 +140,8 @@ static const char *split_row(struct csv_row *row, const char *end, char separato
             return "a quotation mark is missing";
         }
         if ((size_t)(to - row->text) + ESCAPED_CELL_MAX >= sizeof row->text)
-            error = "the line is too long";
+            error =
+                "the line is too long: the limit is about 30 KiB, counting at most 520 bytes of each cell";
         else if (row->count < CSV_COLUMNS_MAX)
             add_cell(row, trim_cell((struct slice){text.at + at, len}), &to);
         if (at + len == text.len || text.at[at + len] != separator)

@@ -36,6 +36,9 @@ static const struct {
     [FINDING_TEXT] =
         {"text", "a key that is text in a list of phone numbers",
          "it matches no caller: remove any words, and add the country code in the file or with --prepend"},
+    [FINDING_EMBEDDED] =
+        {"embedded", "a phone number inside a key that is stored as text",
+         "it matches no caller: remove the quotation marks or other text around the number, or confirm with --keys as-is"},
     [FINDING_SEPARATOR] =
         {"separator", "a cell that seems to include the next field",
          "separate the fields of every line with a tab so that calls find the keys, or confirm with --keys as-is"},

@@ -77,9 +77,11 @@ static bool check_kind_of_keys(struct importer *im)
         &im->refusal,
         "line %u: the key %.*s, like most in the file, is not a "
         "complete phone number. The stored keys are, and --replace would delete %zu of them. "
-        "Correct the file, or choose its column with --key-column. If this is intended, "
+        "Correct the file, or choose %s. If this is intended, "
         "first run tallyctl forget %s --all",
         (unsigned)other->line, (int)other->key_len, plan_key(plan, other).at, lost,
+        im->options.key == NULL ? "its column with --key-column"
+                                : "another column for the keys",
         im->options.name);
 }
 
@@ -123,9 +125,10 @@ static bool check_leading_zeros(struct importer *im)
     return import_refuse(
         &im->refusal,
         "line %u: the key %.*s is a stored number without its "
-        "leading 0, and --replace would delete %zu such numbers. Restore the zeros with --prepend 0, or "
+        "leading 0, and --replace would delete %zu such numbers. Restore the zeros %s, or "
         "write the numbers with + and the country code",
-        (unsigned)first->line, (int)first->key_len, plan_key(plan, first).at, lost);
+        (unsigned)first->line, (int)first->key_len, plan_key(plan, first).at, lost,
+        im->options.prepend == NULL ? "with --prepend 0" : "in the file");
 }
 
 static bool check_max_delete(struct importer *im)

@@ -103,7 +103,7 @@ static bool plan_lines(struct importer *im)
                      row->finding == FINDING_LOOKALIKE
                          ? (struct slice){row->detail, strlen(row->detail)}
                          : row->of);
-        if (row->finding == FINDING_NOT_A_KEY && row->numbers == KEY_CELL_SEVERAL)
+        if (row->finding == FINDING_NOT_A_KEY && notes_file_may_split(&source.rows, row))
             stpcpy(im->findings.kind[FINDING_NOT_A_KEY].advice,
                    "--keys phone stores each of several numbers in a cell");
         if (line.accepted && !add_accepted(im, &line))

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/import/advice.h"
+#include "common/import/embedded_number.h"
 #include "common/request/key_shape.h"
 #include "common/text/name.h"
 #include "common/text/phone.h"
@@ -244,6 +246,8 @@ void key_check_add(struct key_check *check, const struct notes_file *file,
         findings_add(findings, kind, row->line, row->of);
     if (kind == FINDING_TEXT || kind == FINDING_RANGE)
         findings_add(findings, kind_of_extension(row->of), row->line, row->of);
+    if (kind == FINDING_TEXT && embedded_number_is_in(row->of, file->options->country))
+        findings_add(findings, FINDING_EMBEDDED, row->line, row->of);
     if (shape == KEY_SHAPE_WORD && row->cells.used > 1)
         check_split_name(row, findings);
     if (shape != KEY_SHAPE_PREFIX && plan->notes[note].value_len == 0 &&
@@ -288,7 +292,8 @@ void key_check_add(struct key_check *check, const struct notes_file *file,
 enum verdict {
     NORMAL, /* nothing */
     WARN,
-    DOUBT, /* a warning and a question, unless the keys are stored */
+    WARN_IF_NEW, /* a warning, unless the keys are stored */
+    DOUBT,       /* a warning and a question, unless the keys are stored */
     REFUSE, /* a question in place of the import, unless the keys are stored or confirmed */
 };
 
@@ -299,7 +304,7 @@ static bool is_about_spelling(enum finding_kind kind)
            kind == FINDING_SHORT_CODE || kind == FINDING_FRAGMENT ||
            kind == FINDING_INCOMPLETE || kind == FINDING_TWO_FIELDS ||
            kind == FINDING_WITHHELD || kind == FINDING_SEPARATOR ||
-           kind == FINDING_DECIMAL;
+           kind == FINDING_DECIMAL || kind == FINDING_EMBEDDED;
 }
 
 /* A key such as 201.0 matches no phone either, so only an explicit option confirms it. */
@@ -320,6 +325,8 @@ static void ask(const struct key_check *check, const struct notes_file *file,
     snprintf(key, sizeof key, "%zu", file->columns.key.at[0] + 1);
     if (kind == FINDING_SPELLING || kind == FINDING_SEVERAL) {
         import_ask(refusal, "keys", "phone", "as-is");
+    } else if (kind == FINDING_EMBEDDED) {
+        import_ask(refusal, "keys", "as-is", "");
     } else if (kind == FINDING_SHORT_CODE) {
         import_ask(refusal, "prefixes", "true", "");
     } else if (kind == FINDING_BARE_PREFIX) {
@@ -330,6 +337,9 @@ static void ask(const struct key_check *check, const struct notes_file *file,
                  1 + (kind == FINDING_CODE_IS_VALUE ? file->columns.other_codes
                                                     : file->columns.other_phones));
         import_ask(refusal, "key-column", other, key);
+    } else if (file->options->key != NULL) {
+        stpcpy(confirm, ". If the keys are right as they are, use --keys as-is");
+        import_ask(refusal, "keys", "as-is", "");
     } else {
         if (kind == FINDING_SPLIT)
             snprintf(other, sizeof other, "%zu,%zu", check->head + 1, check->tail + 1);
@@ -353,26 +363,10 @@ static bool has_international(const struct findings *findings)
     return false;
 }
 
-/* Sets the advice that depends on the file or on the country. */
-static void advise(const struct notes_file *file, struct finding *found)
-{
-    const struct columns *columns = &file->columns;
-
-    snprintf(
-        found[FINDING_NUMBER_IS_VALUE].advice, sizeof found->advice,
-        "use --key-column %zu to look up callers, or confirm the keys with --key-column %zu",
-        columns->other_phones + 1, columns->key.at[0] + 1);
-    snprintf(
-        found[FINDING_CODE_IS_VALUE].advice, sizeof found->advice,
-        "use --key-column %zu and --prefixes to look up numbers, or confirm the keys with --key-column %zu",
-        columns->other_codes + 1, columns->key.at[0] + 1);
-    if (phone_dials_bare_digits(file->options->country))
-        snprintf(found[FINDING_BARE_PREFIX].advice, sizeof found->advice,
-                 "use --prepend + for country codes, or --prepend none for area codes");
-}
-
 static bool has_prefix_codes(const struct key_check *check, const struct notes_file *file)
 {
+    if (file->options->prefixes)
+        return false; /* FINDING_NOT_A_PREFIX reports the codes that the option has not helped. */
     if (2 * check->marked_codes > check->lines)
         return true;
     if ((file->columns.phone_title || file->columns.code_title ||
@@ -426,6 +420,9 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
         {FINDING_RANGE, has_phones || is_dialable ? WARN : NORMAL,
          has_phones || is_dialable ? WARN : NORMAL},
         {FINDING_SHORT_CODE, NORMAL, has_prefix_codes(check, file) ? DOUBT : NORMAL},
+        /* A list of phone numbers gets the next rule's warning for any text. */
+        {FINDING_EMBEDDED, for_text == NORMAL ? WARN_IF_NEW : NORMAL,
+         has_phones ? NORMAL : DOUBT},
         {FINDING_TEXT, has_phones ? WARN : for_text, for_text},
         {FINDING_SEPARATOR, WARN, WARN},
         {FINDING_DECIMAL, WARN, WARN},
@@ -434,7 +431,7 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
         {FINDING_NATIONAL, is_mixed ? WARN : NORMAL, is_mixed ? WARN : NORMAL},
     };
 
-    advise(file, found);
+    advice_adapt(findings, file, check->head, check->tail);
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
         const enum finding_kind kind = rules[i].kind;
         /* Other keys with a star decide a tie. */
@@ -445,8 +442,9 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
                                      : is_most              ? rules[i].most
                                                             : rules[i].few;
 
-        check->is_doubtful |= verdict >= DOUBT;
-        if (verdict == NORMAL || (verdict == DOUBT && is_update) ||
+        check->is_doubtful |= verdict >= WARN_IF_NEW;
+        if (verdict == NORMAL ||
+            ((verdict == WARN_IF_NEW || verdict == DOUBT) && is_update) ||
             is_confirmed(options, kind)) {
             found[kind].count = 0;
         } else if (verdict == DOUBT && check->question.option == NULL) {
@@ -459,6 +457,8 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
             return false;
         }
     }
+    if (found[FINDING_EMBEDDED].count == found[FINDING_TEXT].count)
+        found[FINDING_TEXT].count = 0; /* Both would report the same lines. */
     /* In a list of prefixes, 49900.0 is not meant as an extension. */
     if (found[FINDING_SHORT_CODE].count > 0)
         found[FINDING_DECIMAL].count = 0;

@@ -20,7 +20,7 @@ struct key_check {
     struct home_prefixes home_prefixes;
 
     /* key_check_finish() sets the remaining members. */
-    bool is_doubtful; /* there is a question, or stored notes have answered it */
+    bool is_doubtful; /* a question or a warning depends on the stored notes */
     /* A question about a reading that may well be intended. Its `option` is NULL if there is
      * none. The plan stands, and has a finding that says the same. */
     struct import_refusal question;

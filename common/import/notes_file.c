@@ -1,5 +1,6 @@
 #include "common/import/notes_file.h"
 
+#include <assert.h>
 #include <string.h>
 #include <strings.h>
 
@@ -114,6 +115,9 @@ bool notes_file_init(struct notes_file *r, const struct import_options *options,
 
 /* ---- AstDB ---- */
 
+static const char long_entry_error[] = "the line is too long: the limit is 4168 bytes";
+static_assert(NOTES_FILE_TEXT_MAX == 4168, "long_entry_error states the limit");
+
 static struct slice copy_text(struct slice text, char **to)
 {
     const struct slice copy = {*to, text.len};
@@ -149,7 +153,7 @@ static void parse_show_row(struct notes_file *r, struct notes_file_row *row)
     struct slice path, value;
 
     if (line.len > NOTES_FILE_TEXT_MAX) {
-        row->error = "the line is too long";
+        row->error = long_entry_error;
     } else if (lines_split_astdb(line, &path, &value)) {
         set_astdb_entry(row, path, value);
         r->listing = r->lines.footers + 1;
@@ -167,7 +171,7 @@ static void parse_astdb_table_row(const struct notes_file *r, struct notes_file_
     const size_t bar = slice_find(line, "|");
 
     if (line.len > NOTES_FILE_TEXT_MAX)
-        row->error = "the line is too long";
+        row->error = long_entry_error;
     /* By default sqlite3 quotes nothing, so the value is the rest of the line. */
     else if (r->columns.table.separator == '|' && line.at[0] == '/' && bar < line.len)
         set_astdb_entry(row, slice_trim((struct slice){line.at, bar}),
@@ -300,10 +304,16 @@ static bool is_invalid_key(const struct notes_file *r, struct slice key)
            !(has_stars_between_digits(key) && import_keys_are(r->options, "as-is"));
 }
 
+bool notes_file_may_split(const struct notes_file *r, const struct notes_file_row *row)
+{
+    return row->numbers == KEY_CELL_SEVERAL && r->format == NOTES_FILE_LIST &&
+           !import_keys_are(r->options, "phone");
+}
+
 static void reject_invalid_key(const struct notes_file *r, struct notes_file_row *row)
 {
     row->numbers = key_cell_count(row->of, r->options->country);
-    list_row_reject_key(row, row->numbers == KEY_CELL_SEVERAL ? several_error
+    list_row_reject_key(row, notes_file_may_split(r, row) ? several_error
                              : has_stars_between_digits(row->of)
                                  ? star_error
                                  : key_shape_check(row->of));
@@ -349,6 +359,7 @@ static bool read_row(struct notes_file *r, struct notes_file_row *row)
     row->error = row->skipped = row->detail = NULL;
     row->finding = FINDING_NONE;
     row->numbers = KEY_CELL_ONE;
+    row->limit = NOTES_FILE_NO_LIMIT;
     row->part = 0;
     if (r->format == NOTES_FILE_DATABASE_SHOW) {
         if (!lines_next(&r->lines, &cells->raw))

@@ -34,6 +34,13 @@ struct notes_file {
     unsigned listing;
 };
 
+/* The limit that has kept a cell from being split into all of its keys. */
+enum notes_file_limit {
+    NOTES_FILE_NO_LIMIT,
+    NOTES_FILE_KEYS_PER_LINE,
+    NOTES_FILE_BYTES_PER_CELL,
+};
+
 /* A line with several keys yields a row for each of them. */
 struct notes_file_row {
     unsigned line, part;
@@ -44,6 +51,7 @@ struct notes_file_row {
     const char *skipped; /* what the row is, if it is neither a note nor an error */
     enum finding_kind finding;
     enum key_cell_numbers numbers; /* in the key of a list */
+    enum notes_file_limit limit;   /* why `of` still holds several keys */
     const char *detail; /* what the finding shows in place of the key, or NULL */
     struct csv_row cells;
     char key[NOTES_FILE_KEY_SIZE]; /* storage for `of`, if it differs from its cell */
@@ -59,5 +67,7 @@ bool notes_file_init(struct notes_file *r, const struct import_options *options,
 
 /* Parses the next row. Returns false at the end of the file. */
 bool notes_file_next(struct notes_file *r, struct notes_file_row *row);
+/* Returns true if the row's key has several numbers, which the option keys=phone would split. */
+bool notes_file_may_split(const struct notes_file *r, const struct notes_file_row *row);
 
 #endif

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/import/embedded_number.h"
 #include "common/import/key_cell.h"
 #include "common/import/short_codes.h"
 #include "common/request/key_shape.h"
@@ -141,6 +142,28 @@ size_t phone_column_find_local(const struct survey *s, const bool eligible[COLUM
         if (survey_is_most(local, seen))
             return i;
     }
+    return COLUMNS_NONE;
+}
+
+static bool has_quoted_numbers(const struct survey *s, size_t column, unsigned country)
+{
+    struct lines lines = s->data;
+    struct csv_row row;
+    size_t seen = 0, quoted = 0;
+
+    if (!survey_is_most(s->column[column].with_digit, s->rows))
+        return false;
+    while (next_sample(s, column, &lines, &seen, &row))
+        quoted += embedded_number_is_quoted(row.cell[column], country);
+    return survey_is_most(quoted, seen);
+}
+
+size_t phone_column_find_quoted(const struct survey *s, const bool eligible[COLUMNS_NONE],
+                                size_t key, unsigned country)
+{
+    for (size_t i = 0; i < COLUMNS_NONE; i++)
+        if (eligible[i] && has_quoted_numbers(s, i, country))
+            return has_quoted_numbers(s, key, country) ? COLUMNS_NONE : i;
     return COLUMNS_NONE;
 }
 

@@ -21,6 +21,10 @@ size_t phone_column_find(const struct survey *s, const bool eligible[COLUMNS_NON
 /* Returns the first eligible column that may hold phone numbers without their area code, or
  * COLUMNS_NONE. They resemble identifiers, so they are a rival only to row numbers. */
 size_t phone_column_find_local(const struct survey *s, const bool eligible[COLUMNS_NONE]);
+/* Returns the first eligible column of phone numbers in quotation marks, as in rows of SQL, or
+ * COLUMNS_NONE. If the column `key` has such numbers too, it has no rival. */
+size_t phone_column_find_quoted(const struct survey *s, const bool eligible[COLUMNS_NONE],
+                                size_t key, unsigned country);
 /* Returns the first eligible column of dialing codes, or COLUMNS_NONE. */
 size_t phone_column_find_codes(const struct survey *s, const bool eligible[COLUMNS_NONE]);
 

@@ -257,6 +257,12 @@ bool survey_resolve(const struct survey *s, const char *option, const char *text
 
         if (column == COLUMNS_NONE)
             column = survey_find_title(&s->header, part);
+        if (column == COLUMNS_NONE &&
+            max_u64(s->header.count, s->width) == CSV_COLUMNS_MAX)
+            return import_refuse(
+                refusal,
+                "--%s %.64s: no column has this title or number among the first %d, which is the limit",
+                option, part, CSV_COLUMNS_MAX);
         if (column == COLUMNS_NONE)
             return import_refuse(
                 refusal, "--%s %.64s: no column has this title or number", option, part);

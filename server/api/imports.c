@@ -27,9 +27,11 @@ enum err imports_open(struct job_queue *queue)
                    .memory_bytes = JOB_MEMORY_BYTES},
         .capacity = REQUESTS_MAX,
         .bytes_max = RESPONSE_MAX,
-        .full_error = "too many other imports are being checked: try again",
+        .full_error =
+            "too many other imports are being checked (the limit is 3): try again",
         .failed_error =
-            "the import process has failed, or has run out of time or memory: "
+            "the import process has failed, or has run out of time or memory "
+            "(the limits are 45 seconds, 512 MiB, and a response of 128 MiB): "
             "try again, or use tallyctl notes --import"};
     return helper_open(&queue->helper);
 }

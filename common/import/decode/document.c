@@ -24,6 +24,8 @@ static const char *replace_text(struct document *document,
     free(document->text);
     document->text = buffer->text;
     document->len = buffer->len;
+    if (buffer->is_full)
+        return "too large: its text exceeds the limit of 2 GiB once it is decoded";
     return buffer->failed ? too_large : NULL;
 }
 
@@ -41,8 +43,9 @@ static const char *decode_vcard(struct document *document,
 {
     struct text_buffer csv = {.max = INT32_MAX};
     const char *what = vcard_to_csv(text_of(document), charsets, &csv);
+    const char *failure = replace_text(document, &csv);
 
-    return replace_text(document, &csv) != NULL ? too_large : what;
+    return failure != NULL ? failure : what;
 }
 
 static const char *decode_windows1252(struct document *document, const char *encoding)

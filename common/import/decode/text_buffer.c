@@ -8,7 +8,8 @@
 /* Appends `len` bytes for the caller to fill in. Returns NULL on failure. */
 static char *extend(struct text_buffer *buffer, size_t len)
 {
-    buffer->failed |= len > buffer->max - buffer->len;
+    buffer->is_full |= !buffer->failed && len > buffer->max - buffer->len;
+    buffer->failed |= buffer->is_full;
     if (buffer->failed)
         return NULL;
     if (buffer->len + len >= buffer->capacity) {

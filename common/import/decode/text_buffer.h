@@ -12,7 +12,8 @@ enum { TEXT_BUFFER_CELL_MAX = 4097, TEXT_BUFFER_COLUMNS_MAX = 1024 };
 struct text_buffer {
     char *text;
     size_t len, capacity, max;
-    bool failed; /* `max` or the memory was exceeded; all later additions are dropped */
+    bool failed;  /* `max` or the memory was exceeded; all later additions are dropped */
+    bool is_full; /* the cause of the failure is `max` */
 };
 
 void text_buffer_add(struct text_buffer *buffer, const char *text, size_t len);

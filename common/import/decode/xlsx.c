@@ -61,7 +61,7 @@ static void on_workbook_link(void *arg, const char *name, const char **attribute
     if (strcmp(name, "Relationship") != 0)
         return;
     if (++book->relationships > RELATIONSHIPS_MAX)
-        book->archive.error = XML_ARCHIVE_TOO_LARGE;
+        book->archive.error = XML_ARCHIVE_TOO_MANY_PARTS;
     else if (has_type(attributes, "sharedStrings"))
         resolve_target(book, attributes, book->strings);
     else if (has_type(attributes, "styles"))
@@ -80,7 +80,8 @@ static void add_sheet(struct workbook *book, const char **attributes)
 
     if (sheets->count == SHEETS_MAX ||
         !ARRAY_RESERVE(sheets->at, sheets->count, sheets->capacity)) {
-        book->archive.error = XML_ARCHIVE_TOO_LARGE;
+        book->archive.error = sheets->count == SHEETS_MAX ? XML_ARCHIVE_TOO_MANY_SHEETS
+                                                          : XML_ARCHIVE_NO_MEMORY;
         return;
     }
     sheet = &sheets->at[sheets->count++];
@@ -181,6 +182,36 @@ void xlsx_list_sheets(const struct xlsx_sheets *sheets, char *text, size_t size)
                                 i + 1, sheets->at[i].name);
 }
 
+/* Returns a phrase that follows "the file is". It may be in sheets->error. */
+static const char *describe_error(enum xml_archive_error error,
+                                  struct xlsx_sheets *sheets)
+{
+    static const struct {
+        const char *what;
+        int limit;
+        const char *unit;
+    } limits[] = {
+        [XML_ARCHIVE_TOO_LARGE] = {"too large: a workbook may unpack to",
+                                   XML_ARCHIVE_UNPACKED_MAX >> 20, "MiB"},
+        [XML_ARCHIVE_TOO_COMPLEX] =
+            {"damaged or too complex: the parser of its XML may use",
+             XML_ARCHIVE_PARSER_MEMORY_MAX >> 20, "MiB"},
+        [XML_ARCHIVE_TOO_MANY_SHEETS] = {"too large: a workbook may have", SHEETS_MAX,
+                                         "sheets"},
+        [XML_ARCHIVE_TOO_MANY_PARTS] = {"too large: a workbook may refer to",
+                                        RELATIONSHIPS_MAX, "parts"},
+    };
+
+    if (error == XML_ARCHIVE_DAMAGED)
+        return "a damaged or truncated workbook or archive: save or download it again";
+    if (error == XML_ARCHIVE_NO_MEMORY)
+        return "too large for the available memory: save the sheet as CSV, and import that";
+    snprintf(sheets->error, sizeof sheets->error,
+             "%s %d %s. Save the sheet as CSV, and import that", limits[error].what,
+             limits[error].limit, limits[error].unit);
+    return sheets->error;
+}
+
 const char *xlsx_to_csv(struct slice bytes, const char *choice,
                         struct xlsx_sheets *sheets, struct text_buffer *csv)
 {
@@ -191,16 +222,8 @@ const char *xlsx_to_csv(struct slice bytes, const char *choice,
     find_sheets(&book);
     convert_sheet(&book, choice, csv);
     xml_archive_close(&book.archive);
-    if (book.archive.error == XML_ARCHIVE_TOO_LARGE) {
-        snprintf(
-            sheets->error, sizeof sheets->error,
-            "too large: a workbook may unpack to %d MiB, and have %d sheets. Save the "
-            "sheet as CSV, and import that",
-            XML_ARCHIVE_UNPACKED_MAX >> 20, SHEETS_MAX);
-        return sheets->error;
-    }
     if (book.archive.error != XML_ARCHIVE_OK)
-        return "a damaged or truncated workbook or archive: save or download it again";
+        return describe_error(book.archive.error, sheets);
     if (sheets->count == 0)
         return "an archive, or a workbook in a format such as .ods: unpack it, or save it "
                "as .xlsx or CSV";

@@ -66,6 +66,12 @@ static size_t number_attribute(const char **attributes, const char *name)
     return strtoul(xml_archive_attribute(attributes, name), NULL, 10);
 }
 
+/* Returns the error for an addition to `buffer` that has failed. */
+static enum xml_archive_error error_of(const struct text_buffer *buffer)
+{
+    return buffer->is_full ? XML_ARCHIVE_TOO_LARGE : XML_ARCHIVE_NO_MEMORY;
+}
+
 static void add_string(struct xlsx_sheet_reader *r, struct string_table *table,
                        const char *text)
 {
@@ -76,7 +82,7 @@ static void add_string(struct xlsx_sheet_reader *r, struct string_table *table,
         ARRAY_RESERVE(table->offset, table->count, table->capacity))
         table->offset[table->count++] = (uint32_t)offset;
     else
-        r->archive->error = XML_ARCHIVE_TOO_LARGE;
+        r->archive->error = error_of(&table->bytes);
 }
 
 static const char *string_at(const struct string_table *table, size_t index)
@@ -178,7 +184,7 @@ static void on_style_start(void *arg, const char *name, const char **attributes)
             strndup(xml_archive_attribute(attributes, "formatCode"), FORMAT_CODE_MAX);
         r->custom_end = max_u64(r->custom_end, id + 1);
         if (r->custom_format[id] == NULL)
-            r->archive->error = XML_ARCHIVE_TOO_LARGE;
+            r->archive->error = XML_ARCHIVE_NO_MEMORY;
     } else if (r->in_cell_styles && is(name, "xf")) {
         add_string(r, &r->styles,
                    custom != NULL ? custom : xlsx_number_builtin_format(id));
@@ -265,7 +271,7 @@ static void end_cell(struct xlsx_sheet_reader *r)
         r->width = max_u64(r->width, r->commas);
     text_buffer_add_cell(r->csv, (struct slice){value, strlen(value)});
     if (r->csv->failed)
-        r->archive->error = XML_ARCHIVE_TOO_LARGE;
+        r->archive->error = error_of(r->csv);
 }
 
 static void on_sheet_start(void *arg, const char *name, const char **attributes)
@@ -323,7 +329,7 @@ struct xlsx_sheet_reader *xlsx_sheet_open(struct xml_archive *archive,
     struct xlsx_sheet_reader *r = calloc(1, sizeof *r);
 
     if (r == NULL) {
-        archive->error = XML_ARCHIVE_TOO_LARGE;
+        archive->error = XML_ARCHIVE_NO_MEMORY;
         return NULL;
     }
     r->archive = archive;
@@ -352,7 +358,7 @@ void xlsx_sheet_read(struct xlsx_sheet_reader *r, const char *path,
                  min_u64(r->width, max_u64(PADDED_COLUMNS, PADDING_BYTES / r->line)),
                  csv);
     if (csv->failed)
-        r->archive->error = XML_ARCHIVE_TOO_LARGE;
+        r->archive->error = error_of(csv);
     free(rows.text);
 }
 

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <zip.h>
 
-enum { CHUNK_BYTES = 64 * 1024, PARSER_MEMORY_MAX = 4 * 1024 * 1024 };
+enum { CHUNK_BYTES = 64 * 1024, PARSER_MEMORY_MAX = XML_ARCHIVE_PARSER_MEMORY_MAX };
 
 struct parse {
     struct xml_archive *archive;
@@ -161,7 +161,10 @@ void xml_archive_parse(struct xml_archive *archive, const char *path,
     file = zip_fopen_index(archive->zip, entry.index, 0);
     p.parser = XML_ParserCreate_MM(NULL, &memory, NULL);
     if (file == NULL || p.parser == NULL || !parse_file(&p, file, entry.size))
-        archive->error = XML_ARCHIVE_DAMAGED;
+        archive->error =
+            p.parser != NULL && XML_GetErrorCode(p.parser) == XML_ERROR_NO_MEMORY
+                ? XML_ARCHIVE_TOO_COMPLEX
+                : XML_ARCHIVE_DAMAGED;
     XML_ParserFree(p.parser);
     if (file != NULL)
         zip_fclose(file);

@@ -9,7 +9,18 @@
 /* Limits the unpacked bytes of all the files that are parsed. */
 enum { XML_ARCHIVE_UNPACKED_MAX = 256 * 1024 * 1024 };
 
-enum xml_archive_error { XML_ARCHIVE_OK, XML_ARCHIVE_DAMAGED, XML_ARCHIVE_TOO_LARGE };
+/* Limits the memory of the XML parser, in bytes. */
+enum { XML_ARCHIVE_PARSER_MEMORY_MAX = 4 * 1024 * 1024 };
+
+enum xml_archive_error {
+    XML_ARCHIVE_OK,
+    XML_ARCHIVE_DAMAGED,
+    XML_ARCHIVE_TOO_LARGE,   /* exceeds XML_ARCHIVE_UNPACKED_MAX */
+    XML_ARCHIVE_TOO_COMPLEX, /* exceeds XML_ARCHIVE_PARSER_MEMORY_MAX */
+    XML_ARCHIVE_TOO_MANY_SHEETS,
+    XML_ARCHIVE_TOO_MANY_PARTS,
+    XML_ARCHIVE_NO_MEMORY,
+};
 
 struct xml_archive {
     struct zip *zip;

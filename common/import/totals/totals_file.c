@@ -88,7 +88,7 @@ static void set_row_name(struct slice p, struct totals_file_row *row)
     suggest_name(p, suggestion);
     if (p.len == 0)
         snprintf(row->error, sizeof row->error, "the name is missing");
-    else if (suggestion[0] == '\0')
+    else if (suggestion[0] == '\0' || p.len > NAME_MAX_BYTES)
         snprintf(row->error, sizeof row->error,
                  "%s is not a valid counter name: use 1 to 64 letters, digits and ._-",
                  excerpt);
@@ -385,6 +385,21 @@ static void skip_headings(struct totals_file *t, struct survey *s)
     }
 }
 
+/* Refuses a file that has no two columns for the names and the totals. */
+static bool refuse_columns(const struct import_options *options,
+                           struct import_refusal *refusal)
+{
+    if (options->key != NULL && options->value != NULL)
+        return import_refuse(refusal,
+                             "one column cannot hold both the names and the totals");
+    if (options->key != NULL)
+        return import_refuse(refusal, "choose the column of totals with --value-column");
+    return import_refuse(refusal, "choose the column of names with --key-column%s",
+                         options->value == NULL
+                             ? ", and another with the totals with --value-column"
+                             : "");
+}
+
 /* Leaves t->separator at 0 for the plain format: a name and then a total on each line. */
 static bool choose_columns(struct totals_file *t, const struct import_options *options,
                            struct import_refusal *refusal)
@@ -407,9 +422,7 @@ static bool choose_columns(struct totals_file *t, const struct import_options *o
     if (total.count > 1)
         return survey_ask(refusal, "value-column", "totals", total.at[0], total.at[1]);
     if (total.count == 0 || name.count == 0 || name.at[0] == total.at[0])
-        return import_refuse(
-            refusal,
-            "choose the column of names with --key-column, and another with the totals with --value-column");
+        return refuse_columns(options, refusal);
     if (name.count > 1)
         return survey_ask(refusal, "key-column", "names", name.at[0], name.at[1]);
     *t = (struct totals_file){.lines = s.data,

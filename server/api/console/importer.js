@@ -81,10 +81,11 @@ function show(next, isComplete = false) {
     COLUMN_OPTIONS.forEach(showColumnMenus);
     showMenu("sheet", plan.sheets.map((name, i) => [`${i + 1}`, name]));
     showMenu("from", plan.lists.map(name => [name, name]));
-    if (plan.sheets.length > 1 ||
+    showPlan(plan, isComplete && !field("expiry").value, choose);
+    // A question without buttons is answered in the field of its option.
+    if (plan.sheets.length > 1 || (plan.question && field("answers").childElementCount === 0) ||
         (plan.refusal && plan.refusal.answers.length < 2 && plan.columns.length + plan.lists.length > 0))
         field("options").open = true;
-    showPlan(plan, isComplete && !field("expiry").value, choose);
 }
 
 /** @param {AbortSignal} signal */

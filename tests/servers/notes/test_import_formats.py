@@ -171,7 +171,9 @@ class Workbooks(FormatTest):
         understated = large.replace(size, struct.pack("<I", 1000))
         nested = with_part(book, SHEET, [b"<w><row><c><v>201</v></c></row>", b"<a>" * 2 ** 20, b"</a>" * 2 ** 20,
                                          b"</w>"])
-        for content, cause in ((large, "256 MiB"), (understated, "damaged"), (nested, "damaged")):
+        many = with_part(book, "xl/workbook.xml", [b"<w>", b'<sheet name="a"/>' * 1001, b"</w>"])
+        for content, cause in ((large, "256 MiB. "), (understated, "damaged"), (nested, "may use 4 MiB"),
+                               (many, "large: a workbook may have 1000 sheets")):
             self.check(content, {}, 1, cause)
 
 

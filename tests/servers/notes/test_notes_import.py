@@ -449,8 +449,9 @@ class NotesImport(Cluster):
         self.assertEqual(self.load(node, b"# " + (65 << 20) * b"x" + b"\n201\n", "--yes").returncode, 0)
         with open(os.path.join(self.folder, "sparse"), "wb") as file:
             file.truncate(2 << 30)
-        for done in (self.ctl(node, "notes", "list", "--import", file.name), self.load(node, 50_000_001 * b"\n")):
-            self.assertIn(b"2 GiB or 50 million lines", done.stderr)
+        for done, excess in ((self.ctl(node, "notes", "list", "--import", file.name), b"bytes"),
+                             (self.load(node, 50_000_001 * b"\n"), b"lines")):
+            self.assertIn(b"too many %s (the limit is 2 GiB or 50 million lines)" % excess, done.stderr)
         self.assertEqual(self.notes(node), {"201": "1"})
 
     def test_replace_deletes_the_digits_of_a_key_that_is_no_phone_number(self):

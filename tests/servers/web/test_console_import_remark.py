@@ -1,4 +1,4 @@
-"""The preview of an import says that short numbers match only whole."""
+"""The preview of an import says that short numbers match only whole, and asks about numbers within text."""
 
 from support.browser import DESKTOP
 from support.console import ConsoleTest
@@ -16,3 +16,18 @@ class ImportRemark(ConsoleTest):
         self.click("#import-submit:enabled")
         self.wait_closed()
         self.assertEqual(self.values("areas"), {"2041": "Northfield", "2042": "Southwood"})
+
+    def test_numbers_in_quotes_are_imported_only_once_they_are_confirmed(self):
+        self.start()
+        self.open(DESKTOP)
+        self.sign_in()
+        self.click("#import")
+        self.fill("#import-name", "blacklist")
+        self.fill("#import-text", "('2125550100', 'spam'),\n")
+        self.wait_text("#import-findings", "a phone number inside a key")
+        self.wait_text("#import-options[open]", "Keep the keys as they are")
+        self.wait_text("#import-submit:disabled", "Import 1 note")
+        self.window.act("#import-keys [value=as-is]", "click")
+        self.click("#import-submit:enabled")
+        self.wait_closed()
+        self.assertEqual(list(self.values("blacklist")), ["('2125550100'"])

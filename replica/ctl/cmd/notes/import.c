@@ -118,6 +118,7 @@ static bool check_capacity(struct import *import)
 {
     const uint64_t counters = import->notes.max / 2;
     const size_t added = import->file.plan.changes[PLAN_ADDED];
+    const char *cause = "";
     uint64_t needed = plan_counters_needed(&import->file.plan, import->notes.keys),
              freed = 0;
 
@@ -132,14 +133,19 @@ static bool check_capacity(struct import *import)
         needed -= min_u64(freed, needed);
     }
     /* The keys of deleted notes are retained for a while, up to twice `counters`. */
-    if (import->retained.max > 0 && import->retained.keys + freed >= import->retained.max)
+    if (import->retained.max > 0 &&
+        import->retained.keys + freed >= import->retained.max) {
+        if (needed <= counters)
+            cause =
+                "the keys of deleted and expired notes would reach their limit while ";
         needed = max_u64(needed, (import->retained.keys + freed) / 2 + 1);
+    }
     if (needed > counters)
         ctl_complain(
-            "nothing was changed: %zu new notes do not fit, because counters is %" PRIu64
+            "nothing was changed: %zu new notes do not fit, because %scounters is %" PRIu64
             ". Set counters = %" PRIu64
             " or more in [log] of tally.conf on every node, and reload",
-            added, counters, needed);
+            added, cause, counters, needed);
     return needed <= counters;
 }
 

@@ -11,12 +11,13 @@ enum { LINES_MAX = 50 * 1000 * 1000, CHUNK_BYTES = 1024 * 1024 };
 
 /* The file is copied and not mapped: an import parses it twice, and the next download may
  * overwrite it in between.
- * Errors: ERR_TOO_LONG, or ERR_IO with errno set. */
-static enum err read_stream(FILE *file, char **text, size_t *len)
+ * Errors: ERR_TOO_LONG with *excess set to "bytes" or "lines", or ERR_IO with errno set. */
+static enum err read_stream(FILE *file, char **text, size_t *len, const char **excess)
 {
     size_t size = 0, got, newlines = 0, returns = 0;
     struct stat st;
 
+    *excess = "bytes";
     if (fstat(fileno(file), &st) == 0 && S_ISREG(st.st_mode) &&
         (uint64_t)st.st_size > BYTES_MAX)
         return ERR_TOO_LONG;
@@ -34,8 +35,12 @@ static enum err read_stream(FILE *file, char **text, size_t *len)
             returns += *at == '\r';
         }
         *len += got;
-        if (*len > BYTES_MAX || newlines > LINES_MAX || returns > LINES_MAX)
+        if (*len > BYTES_MAX)
             return ERR_TOO_LONG;
+        if (newlines > LINES_MAX || returns > LINES_MAX) {
+            *excess = "lines";
+            return ERR_TOO_LONG;
+        }
     } while (got == CHUNK_BYTES);
     return ferror(file) == 0 ? ERR_OK : ERR_IO;
 }
@@ -45,6 +50,7 @@ static bool read_argument(const struct ctl *ctl, const char *arg, char **text,
 {
     char path[PATH_MAX] = "standard input";
     const bool is_stdin = strcmp(arg, "-") == 0;
+    const char *excess = NULL;
     FILE *file = stdin;
     enum err err;
 
@@ -53,13 +59,13 @@ static bool read_argument(const struct ctl *ctl, const char *arg, char **text,
     errno = 0;
     if (!is_stdin)
         file = fopen(path, "r");
-    err = file != NULL ? read_stream(file, text, len) : ERR_IO;
+    err = file != NULL ? read_stream(file, text, len, &excess) : ERR_IO;
     if (err == ERR_IO)
         ctl_complain("cannot read %s: %s", path, strerror(errno));
     else if (err == ERR_TOO_LONG)
         ctl_complain(
-            "%s exceeds the limit of 2 GiB or 50 million lines: remove the columns or lines that are not needed",
-            path);
+            "%s has too many %s (the limit is 2 GiB or 50 million lines): remove what is not needed",
+            path, excess);
     if (file != NULL && !is_stdin)
         fclose(file);
     return err == ERR_OK;

@@ -493,3 +493,28 @@ Test(importer, an_option_for_spellings_does_not_hide_the_column_of_phone_numbers
     options.keys = "phone";
     expect(text, "5561433211235=a !number_is_value ?key-column=3");
 }
+
+Test(importer, a_number_inside_a_text_key_is_pointed_out_until_it_is_confirmed_or_stored)
+{
+    static const char all[] = "[2125550101],a\n",
+                      one[] = "sales,a\nhelp,b\n[2125550101],c\n";
+
+    expect(all, "[2125550101]=a !embedded ?keys=as-is");
+    expect(one, "sales=a help=b [2125550101]=c !embedded");
+    expect(GOOD "[2125550103],c\n", GOOD_NOTES "[2125550103]=c !text");
+    options.keys = "as-is";
+    expect(all, "[2125550101]=a");
+    expect(one, "sales=a help=b [2125550101]=c");
+    options.keys = NULL;
+    stored[0] = "[2125550101]";
+    expect(all, "[2125550101]=a");
+    stored[1] = "sales";
+    expect(one, "sales=a help=b [2125550101]=c");
+}
+
+Test(importer, a_column_of_quoted_numbers_beside_the_keys_is_pointed_out)
+{
+    expect("1,'2125550101'\n2,'2125550102'\n",
+           "1='2125550101' 2='2125550102' !number_is_value ?key-column=2");
+    expect("201,'Anna'\n202,'2027-01-04'\n", "201='Anna' 202='2027-01-04'");
+}

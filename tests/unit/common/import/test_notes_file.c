@@ -148,7 +148,7 @@ Test(notes_file, invalid_input_is_rejected_with_the_reason)
     cr_expect(strstr(parse_rows("cf", "\n \n"), "contains no notes") != NULL);
     for (size_t i = 0; i < sizeof too_long - 1; i++)
         too_long[i] = i % CSV_CELL_MAX == 1 ? ',' : '1';
-    expect_rows("cf", too_long, "1! the line is too long|");
+    expect_error("cf", too_long, "1! the line is too long: the limit is about 30 KiB");
 }
 
 Test(notes_file, columns_are_chosen_by_their_titles)
