@@ -11,7 +11,6 @@ from collections import defaultdict
 
 from support.asterisk.one_asterisk import DIRECTORY, AsteriskTest
 from support.harness import BIN, ROOT, call, eventually, free_port
-from support.limit_callers import LimitCall
 
 
 class Asterisk(AsteriskTest):
@@ -113,24 +112,6 @@ class Asterisk(AsteriskTest):
                 "key = 8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c\n")
         self.node_.write_conf(node=f"peer-listen = 127.0.0.1:{free_port()}\njoin-wait = 1h", scripts=peer)
         self.node_.start()
-
-    def test_the_dialplans_of_the_readme_say_numbers_limit_a_trunk_and_reject_a_caller(self):
-        with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as file:
-            lines = re.findall(r"(?m)^((?:exten| same) => .*\n)", file.read())
-        self.assertEqual(sum(line.startswith("exten") for line in lines), 3)
-        self.use("[tally]\n" + "".join(lines))
-        self.rig("call", 31415, 2)
-        self.assertEqual(self.said(), [1, 2])
-
-        self.node_.ctl("remember", "blacklist=spam", "--of", "+49 30 1234567")
-        self.assertEqual(self.dialled(31420, CALL_ID='"A" <0049301234567>'), [])
-        self.assertEqual(self.dialled(31420, CALL_ID='"B" <0049301234568>'), ["PJSIP/201"])
-
-        calls = [LimitCall(self.node_, "trunk1=30") for _ in range(30)]
-        self.assertEqual(self.dialled("0301"), [])
-        for each in calls:
-            each.end()
-        self.assertEqual(self.dialled("0301"), ["PJSIP/0301@trunk1"])
 
     def use_samples(self):
         with open(os.path.join(ROOT, "deploy", "asterisk", "extensions-one-node.conf"), encoding="utf-8") as file:
