@@ -70,6 +70,13 @@ class WebServer:
                 server.before_request(self.path)
                 super().do_GET()
 
+            def finish(self):
+                super().finish()
+                # Debian 13's apt fails if a TLS connection ends without a close_notify alert.
+                if certificate:
+                    with contextlib.suppress(OSError):
+                        self.connection.unwrap()
+
             def log_message(self, *_):
                 pass
 
