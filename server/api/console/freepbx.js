@@ -1,5 +1,5 @@
 // What differs behind the proxy of the FreePBX module, which owns the login and knows the prepaid extensions.
-import {request, session} from "./api.js";
+import {listAll, request, session} from "./api.js";
 import {$} from "./dom.js";
 import {PREPAID_QUOTA} from "./quota_totals.js";
 
@@ -22,19 +22,38 @@ export function freepbxFacts() {
     return facts;
 }
 
+/** @param {{name: string, period?: string, amount: number}} total */
+const isCredit = ({name, period, amount}) => name === PREPAID_QUOTA && period === "none" && amount < 0;
+
 /**
- * Marks a phone that FreePBX has made prepaid, and corrects its verdict. The node learns that only from its next call.
+ * Corrects the verdict on a prepaid phone without credit. The node learns that it is prepaid only from its next call.
+ * @template {import("./phone_search.js").Match} T @param {T} phone @returns {T}
+ */
+const withoutCredit = phone => ["ok", "unknown"].includes(phone.state)
+    ? {...phone, state: "no-credit", summary: "No credit", summary_parts: undefined} : phone;
+
+/**
+ * Marks a phone that FreePBX has made prepaid, and corrects its verdict.
  * @param {import("./phone.js").Phone} phone @param {string[]} prepaid @returns {import("./phone.js").Phone}
  */
 export function withPrepaid(phone, prepaid) {
     if (!prepaid.includes(phone.phone.toLowerCase()))
         return phone;
-    const hasCredit = phone.balances.some(each => each.name === PREPAID_QUOTA && each.period === "none" &&
-                                                  each.amount < 0);
-    const isRefused = !hasCredit && ["ok", "unknown"].includes(phone.state);
+    return {...phone.balances.some(isCredit) ? phone : withoutCredit(phone), isPrepaid: true};
+}
 
-    return {...phone, isPrepaid: true,
-            ...isRefused && {state: "no-credit", summary: "No credit", summary_parts: undefined}};
+/**
+ * Returns a function that corrects the verdict of a listed phone, which comes without its balances.
+ * @param {AbortSignal} signal
+ * @returns {Promise<(match: import("./phone_search.js").Match) => import("./phone_search.js").Match>}
+ */
+export async function verdictCorrector(signal = new AbortController().signal) {
+    const lackCredit = new Set((await freepbxFacts()).prepaid);
+    const totals = lackCredit.size > 0 ? await listAll("quotas", {name: PREPAID_QUOTA}, signal) : [];
+
+    for (const {of = ""} of totals.filter(isCredit))
+        lackCredit.delete(of.toLowerCase());
+    return match => lackCredit.has(match.phone.toLowerCase()) ? withoutCredit(match) : match;
 }
 
 export function adaptToProxy() {

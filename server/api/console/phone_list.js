@@ -2,6 +2,7 @@
 // that it can sort and filter at once. A search also asks the node, which knows other callers too.
 import {list, request} from "./api.js";
 import {$, focusRow, plural, refresh, renderRows, setText, showError, urlOptions} from "./dom.js";
+import {verdictCorrector} from "./freepbx.js";
 import {openImporter} from "./importer.js";
 import {LABELS_LIST, mayEditLabels} from "./labels.js";
 import {SortOrder, byText, comparePhones, phoneMatcher} from "./phone_filter.js";
@@ -102,6 +103,8 @@ const neededListing = () => includesCallers ? "" : input.value.trim() ? "rules" 
 
 /** Shows a new list as it arrives, and an update once it is complete. @param {AbortSignal} signal */
 async function listPhones(signal) {
+    const corrected = await verdictCorrector(signal);
+    signal.throwIfAborted();
     const only = neededListing(), isUpdate = listed.isComplete && listed.only === only, phones = [];
     let dueMs = 0;
     const showProgress = () => {
@@ -115,7 +118,7 @@ async function listPhones(signal) {
 
     requested = only;
     for await (const phone of list("phones", {only, limit: PAGE_MAX}, signal, showProgress))
-        phones.push(phone);
+        phones.push(corrected(phone));
     listed = {only, phones, isComplete: true};
     show();
 }

@@ -1,6 +1,7 @@
 // The first page's search for a phone or caller.
 import {request} from "./api.js";
 import {$, element, formatTime, phoneLink, renderRows, setText, viewUrl} from "./dom.js";
+import {verdictCorrector} from "./freepbx.js";
 import {byText, isSitePrefix, phoneMatcher} from "./phone_filter.js";
 import {TYPING_MS, callerOf, searchTerms} from "./search.js";
 
@@ -55,8 +56,9 @@ export async function findPhones(text) {
     const key = callerOf(text) || text, isMatch = phoneMatcher(text);
     // The separators of a number may be part of a label.
     const terms = new Set([...searchTerms(key), text]);
-    const pages = await Promise.all([...terms].map(search => request("GET", "phones", {search})));
-    const matches = distinctPhones(pages.flatMap(page => page.phones))
+    const [corrected, pages] = await Promise.all([
+        verdictCorrector(), Promise.all([...terms].map(search => request("GET", "phones", {search})))]);
+    const matches = distinctPhones(pages.flatMap(page => page.phones)).map(corrected)
         .filter(each => !isSitePrefix(text) || isMatch(each.phone)).sort(byText("phone"));
     const more = pages.some(page => page.more), typed = await findTyped(key, matches);
     const labelled = matches.filter(({label = ""}) => label.toLowerCase() === text.toLowerCase());

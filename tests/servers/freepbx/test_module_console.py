@@ -52,3 +52,24 @@ class ProxiedConsole(ConsoleTest):
         self.fill("#correction-number", "30" + ENTER)
         self.wait_closed()
         self.assertIn(("prepaid", -30), [(each["name"], each["amount"]) for each in describe(node, "101")["balances"]])
+
+    def test_the_list_and_the_search_say_that_a_prepaid_phone_has_no_credit(self):
+        node = self.node(scripts="", workers=1).start()
+        machine = Machine(self, node).install()
+        machine.write(globals_custom="TALLY_PREPAID=101,102,104\n")
+        for phone in "101", "102", "103":
+            node.ctl("remember", "phone-labels=Room", "--of", phone)
+        node.ctl("add", "prepaid", "-30", "--of", "102", "--per", "none", "--reason", "paid")
+        node.ctl("lock", "104", "--force")
+        freepbx = f"http://127.0.0.1:{machine.port}/admin/config.php"
+        self.addCleanup(self.leave)
+        self.window.open(f"{freepbx}?display=login&user=anna&sections=tallyconsole&idle=0")
+        self.window.open(f"{freepbx}?display=tallyconsole")
+        self.wait_text("#identity", "anna at ")
+        self.fill("#phone-search input", "10")
+        self.wait("#phone-results .key", lambda keys: len(keys) >= 4)
+        found = self.texts("#phone-results li span")[:4]
+        self.window.run("location.hash = 'phones'")
+        self.wait_text("#phones-view .summary", "4 phones")
+        self.assertRegex("|".join(found), r"^No credit\|A credit of 30 left\|No calls recorded\|Locked by")
+        self.assertEqual(self.texts("#phones-view li span"), found)
