@@ -83,23 +83,19 @@ class Tally extends \FreePBX_Helpers implements \BMO
         $this->pbx()->attempt('check the setup', fn () => (new Tally\Dashboard($this->pbx()))->update());
     }
 
+    /** The dashboard only shows what this has stored, so that a frozen node does not delay it. */
     public function runEveryMinute(): void
     {
         $this->pbx()->attempt('report fraud locks', fn () => (new Tally\LockMail($this->pbx()))->reportNewLocks());
-        $this->refreshDashboard();
-        $this->pbx()->attempt('write the labels', fn () => (new Tally\Labels($this->pbx()))->write());
-    }
-
-    private function refreshDashboard(): void
-    {
         $this->pbx()->attempt('update the dashboard', fn () => (new Tally\Dashboard($this->pbx()))->refresh());
         $this->pbx()->attempt('check the backups', fn () => (new Tally\Dashboard($this->pbx()))->checkBackups());
+        $this->pbx()->attempt('write the labels', fn () => (new Tally\Labels($this->pbx()))->write());
     }
 
     /** @return string[] */
     public static function myConfigPageInits(): array
     {
-        return ['extensions', 'users', 'trunks', 'routing', 'index'];
+        return ['extensions', 'users', 'trunks', 'routing'];
     }
 
     public function doConfigPageInit(string $page): void
@@ -113,8 +109,6 @@ class Tally extends \FreePBX_Helpers implements \BMO
         } elseif ($page === 'extensions' || $page === 'users') {
             // FreePBX saves the extension at the position 5, and redirects after the last position.
             $GLOBALS['currentcomponent']->addprocessfunc('tally_save_extension', 9);
-        } elseif ($page === 'index') {
-            $this->refreshDashboard();
         }
     }
 

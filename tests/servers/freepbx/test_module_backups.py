@@ -62,8 +62,7 @@ class Backups(ModuleTest):
         self.assertEqual(re.findall("job (.*) omits", self.machine.run_minute_job()["backup_jobs"]),
                          ["&quot;Nightly &quot;&lt;all&gt;&quot;&quot;"])
         self.machine.change(backup_jobs={"b": JOBS["b"]})
-        self.browser.open("index")
-        self.assertNotIn("backup_jobs", self.machine.state["notices"])
+        self.assertNotIn("backup_jobs", self.machine.run_minute_job())
 
     def test_the_notice_of_a_missing_backup_ends_with_the_first_one(self):
         dial_out(self.server, "101", {"MONTHLY_MINUTES": "unlimited"})

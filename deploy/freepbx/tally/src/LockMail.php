@@ -61,22 +61,14 @@ class LockMail
             return;
         }
         if ($this->address() !== '') {
-            $name = $this->describe($phone);
+            $advice = new LockAdvice($this->pbx);
+            $name = $advice->describe($phone);
             $this->send($this->address(), "$name is locked for toll fraud", "Tally locked $name at "
                 . date('Y-m-d H:i T', intdiv($sinceMs, 1000)) . ", because it exceeded the fraud cap.\n"
                 . "It may have been hacked. Its internal and emergency calls still connect.\n\n"
-                . "Change the extension's secret first, and remove its forwards. Then unlock it on its tab Tally.\n");
+                . "{$advice->remedy($phone)}\n");
         }
         $this->pbx->store->setConfig($key, "$sinceMs", self::GROUP);
-    }
-
-    /** The phone may belong to another PBX of the cluster. */
-    private function describe(string $phone): string
-    {
-        $site = strtolower($this->pbx->site());
-        $isOwn = substr($phone, 0, strlen($site)) === $site;
-        $name = $isOwn ? $this->pbx->displayNames()[substr($phone, strlen($site))] ?? '' : '';
-        return Text::line($name === '' || $name === $phone ? $phone : "$phone ($name)");
     }
 
     /** Source: libraries/BMO/Mail.class.php of FreePBX's framework, which connects to port 25 of this machine. */
