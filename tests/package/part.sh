@@ -100,8 +100,8 @@ build_released() {
         TALLY_BUILD=$2/build sh "$2/deploy/package.sh" --no-install && mv "$2"/build/tally_*.deb "$2/tally.deb"
 }
 
-# test_upgrade_from NAME MODULE CONSTANT: upgrades a released package during calls. The constant of that Python module
-# names the release's commit.
+# test_upgrade_from NAME MODULE CONSTANT [PATH]: upgrades a released package during calls. The constant of that Python module
+# names the release's commit. PATH has further tests.
 test_upgrade_from() {
     commit=$(cd tests && /usr/bin/python3 -c "from $2 import $3; print($3[:7])")
     released=$packages/released-$commit
@@ -109,7 +109,7 @@ test_upgrade_from() {
     step "package-$1" env TALLY_DEBIAN="$TALLY_BUILD/debian" TALLY_DEB="$deb" TALLY_NEWER_DEB="$deb" \
         TALLY_RELEASED_DEB="$released/tally.deb" \
         /usr/bin/python3 -m pytest --junit-xml="$TALLY_RESULTS/package-$1.xml" -rP -m platform \
-        tests/package/test_restarts.py || :
+        tests/package/test_restarts.py ${4:+"$4"} || :
 }
 
 # test_arm64: the package for ARM, and a call on an emulated machine.
@@ -194,7 +194,7 @@ test_packages() {
     install_asterisk || :
     test_machines package bookworm "$TALLY_BUILD/debian" "$deb" "$newer" "$offered" 'not platform' tests/package
     [ "$TALLY_LONG" = 1 ] || return 0
-    test_upgrade_from released previous.selection LAST_RELEASE
+    test_upgrade_from released previous.selection LAST_RELEASE tests/package/test_restarts_cluster.py
     test_upgrade_from released-0.2.0 support.releases WITH_LATE_FAIL
     test_release trixie
     step setup-trixie set_up_tests_on trixie || :
