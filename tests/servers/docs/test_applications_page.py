@@ -108,7 +108,7 @@ class Calls(unittest.TestCase):
     def test_after_a_caught_dial_a_polling_loop_ends_with_the_call(self):
         dial, unset = "200 result=-1\n", "200 result=0\n"
         for who_leaves, responses, variables, reads in (
-                ("the called party, then the caller", dial + 30 * unset + "HANGUP\n", ["PAID"], 31),
+                ("the called party, then the caller", dial + 30 * unset + "HANGUP\n", ["PAID"], 40),
                 ("the caller", dial + "HANGUP\n", ["PAID"], 10),
                 ("the caller, before the response", "HANGUP\n" + dial, ["PAID", "CANCELED"], 20)):
             with self.subTest(who_leaves):
@@ -116,6 +116,19 @@ class Calls(unittest.TestCase):
                 self.assertRaises(tally.Hangup, call.run, "EXEC", "Dial", "PJSIP/202")
                 self.assertEqual(self.poll(call, *variables), reads)
                 self.assertEqual(self.poll(call, "PAID"), 10)
+
+    def test_a_loop_that_dials_until_a_variable_is_set_ends_with_the_call(self):
+        call, dials = self.call("201", "200 result=0\nHANGUP\n" + "200 result=-1\n200 result=0\n" * 50), 0
+        with self.assertRaises(tally.Hangup):
+            while not call.get("REACHED"):
+                self.assertRaises(tally.Hangup, call.run, "EXEC", "Dial", "PJSIP/202")
+                dials += 1
+        self.assertEqual(dials, 11)
+
+    def test_reads_during_the_call_do_not_interrupt_the_billing_after_it(self):
+        call = self.call("201", "200 result=-1\n" + "200 result=1 (7)\n" * 30 + "HANGUP\n" + "200 result=1 (7)\n" * 3)
+        self.assertRaises(tally.Hangup, call.run, "EXEC", "Dial", "PJSIP/202")
+        self.assertEqual([call.get("ANSWEREDTIME") for _ in range(33)], ["7"] * 33)
 
     def test_a_caller_who_leaves_just_after_the_called_party_does_not_interrupt_the_billing(self):
         call = self.call("201", "200 result=-1\n200 result=1 (7)\nHANGUP\n" + "200 result=1 (7)\n" * 2)
