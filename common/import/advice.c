@@ -50,4 +50,8 @@ void advice_adapt(struct findings *findings, const struct notes_file *file, size
             &found[FINDING_TEXT],
             "it matches no caller: remove any words, and write the number with + and its country code");
     }
+    if (found[FINDING_EMBEDDED].count == found[FINDING_TEXT].count)
+        advise(
+            &found[FINDING_TEXT],
+            "it matches no caller: remove the quotation marks or other text around the number");
 }

@@ -88,6 +88,16 @@ static void protect_note(struct importer *im, const struct import_line *line)
         note->kept = true;
 }
 
+/* Sets the advice for a key that is refused because it holds several numbers. */
+static void advise_on_split(struct finding *finding, const struct notes_file *file,
+                            const struct notes_file_row *row)
+{
+    if (row->limit != NOTES_FILE_NO_LIMIT)
+        list_row_describe_limit(file, row, finding->advice, sizeof finding->advice);
+    else if (notes_file_may_split(file, row))
+        stpcpy(finding->advice, "--keys phone stores each of several numbers in a cell");
+}
+
 static bool plan_lines(struct importer *im)
 {
     struct import_source source = im->source;
@@ -103,9 +113,8 @@ static bool plan_lines(struct importer *im)
                      row->finding == FINDING_LOOKALIKE
                          ? (struct slice){row->detail, strlen(row->detail)}
                          : row->of);
-        if (row->finding == FINDING_NOT_A_KEY && notes_file_may_split(&source.rows, row))
-            stpcpy(im->findings.kind[FINDING_NOT_A_KEY].advice,
-                   "--keys phone stores each of several numbers in a cell");
+        if (row->finding == FINDING_NOT_A_KEY)
+            advise_on_split(&im->findings.kind[FINDING_NOT_A_KEY], &source.rows, row);
         if (line.accepted && !add_accepted(im, &line))
             return false;
         if (!line.accepted && im->options.replace)

@@ -145,6 +145,14 @@ static void check_code(struct key_check *check, const struct notes_file *file,
     if (shape == KEY_SHAPE_PREFIX || digits == 0 || digits > SHORT_CODE_DIGITS_MAX ||
         key_cell_is_whole(key, file->options->country))
         return;
+    if (key.at[0] == '(' && !slice_has_any(key, ")")) {
+        /* The key is the ID in a row of SQL, such as (17,'2125550100'). */
+        const struct slice line = {row->cells.raw.at, slice_find(row->cells.raw, "\r\n")};
+
+        if (embedded_number_is_in(line, file->options->country))
+            findings_add(findings, FINDING_EMBEDDED, row->line, line);
+        return;
+    }
     if (is_marked)
         check->marked_codes++;
     else if (short_codes_add(&check->codes, text, &row->cells))

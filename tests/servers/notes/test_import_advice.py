@@ -47,6 +47,18 @@ class ImportAdvice(ApiTest):
         self.assertIn("use --key-column 2", self.load(text).stderr)
         self.assertIn(WARNING, self.load(text, "--key-column", "2").stderr)
 
+    def test_the_row_numbers_of_sql_are_not_taken_for_prefixes(self):
+        for column in "2", "3":
+            done = self.load(rows("({n},'{}','spam'),"), "--value-column", column)
+            self.assertNotIn("--prefixes", done.stdout + done.stderr)
+            self.assertRegex(done.stderr, f"{WARNING}.*{NUMBERS[0]}")
+        self.assertIn("--prefixes", self.load(rows("(0)15{n}")).stderr)
+
+    def test_in_a_list_of_phone_numbers_the_advice_names_the_quotation_marks(self):
+        for text in "'number','reason'\n" + rows("'{}','spam'"), rows("{}") + "'2125550199'\n":
+            for options in [], ["--prepend=+1"]:
+                self.assertRegex(self.load(text, *options).stderr, "remove the quotation marks [^:]*number[.\n]")
+
     def test_the_http_api_asks_unless_the_keys_are_confirmed_or_stored(self):
         text = rows("[{}]", 1)
         plan = self.ask(200, "POST", "/v1/imports/list", text).json
@@ -73,8 +85,14 @@ class ImportAdvice(ApiTest):
                                      "--keys", "phone", "--key-column", "2", "--yes",
                                      name=f"n{count}{ord(separator[0])}")
                     self.assertIn(limit, done.stdout)
+                    self.assertEqual(limit in done.stderr, count > 16)
                     self.assertIn(f"\n{1 + written} written", done.stdout)
                     self.assertNotIn("--keys", done.stdout + done.stderr)
+
+    def test_an_option_that_would_not_lift_the_limit_is_not_advised(self):
+        done = self.load(f'"{rows("{}").strip()}",spam\n', "--yes")
+        self.assertIn("at most 16 keys", done.stderr)
+        self.assertNotIn("--keys", done.stdout + done.stderr)
 
     def test_other_limits_are_named(self):
         for text, options, limit in (("201," + ",".join(70 * [500 * "x"]) + "\n", [], "about 30 KiB"),
