@@ -2,6 +2,7 @@
 
 import gzip
 import re
+from email.utils import parsedate_to_datetime
 from pathlib import Path
 
 from repository.artifacts import PORTABLE_NAME
@@ -10,6 +11,7 @@ from repository.directory import Directory
 from repository.keys import Signer
 
 APT_FTPARCHIVE = ("apt-ftparchive", "--no-md5", "--no-sha1", "--no-sha512")
+GZIP_MAGIC = b"\x1f\x8b"
 
 
 def field(stanza: str, name: str) -> str:
@@ -23,9 +25,12 @@ def split_stanzas(index: bytes) -> dict[str, str]:
 
 
 def published_checksums(root: Path) -> dict[str, str]:
-    """Maps the path of each package and portable file to its checksum in the current indexes."""
-    checksums = {path: field(stanza, "SHA256") for index in root.glob("dists/*/main/binary-*/Packages")
-                 for path, stanza in split_stanzas(index.read_bytes()).items()}
+    """Maps the path of each package and portable file to its checksum in the indexes.
+
+    by-hash/ keeps every earlier index, so the result includes the packages that have been withdrawn."""
+    indexes = (file.read_bytes() for file in root.glob("dists/*/main/binary-*/by-hash/SHA256/*"))
+    checksums = {path: field(stanza, "SHA256") for index in indexes if not index.startswith(GZIP_MAGIC)
+                 for path, stanza in split_stanzas(index).items()}
     if (root / PORTABLE_CHECKSUMS).exists():
         lines = re.findall(r"(?m)^([0-9a-f]{64})  (.*)", (root / PORTABLE_CHECKSUMS).read_text(errors="replace"))
         checksums.update({f"portable/{name}": checksum for checksum, name in lines})
@@ -45,6 +50,20 @@ def scan_pool(top: Path) -> dict[str, str]:
     return stanzas
 
 
+def require_current_date(directory: Directory, suite: str, release: bytes) -> None:
+    """Refuses a Release file that is older than the published one, because apt would silently keep that one."""
+    old, new = (field(text.decode(errors="replace"), "Date")
+                for text in (directory.read(f"dists/{suite}/InRelease") or b"", release))
+    try:
+        older = parsedate_to_datetime(new) < parsedate_to_datetime(old)
+    except (TypeError, ValueError):  # The published file is missing or damaged, and this run replaces it.
+        return
+    if older:
+        raise PublishError(f"the published index is dated {old}, but this machine's clock says {new}, and apt ignores "
+                           "an older index. Set the clock. If the published date is the wrong one, delete "
+                           f"{directory.root}/dists/*/InRelease and publish again")
+
+
 def stage_suite(directory: Directory, suite: str, stanzas: dict[str, str], signer: Signer) -> None:
     for architecture in ARCHITECTURES:
         index = "".join(f"{stanza}\n\n" for path, stanza in sorted(stanzas.items())
@@ -59,7 +78,8 @@ def stage_suite(directory: Directory, suite: str, stanzas: dict[str, str], signe
                   *(f"-oAPT::FTPArchive::Release::{name}={value}" for name, value in fields.items()),
                   "release", ".", cwd=directory.staging / "dists" / suite,
                   failure=f"apt-ftparchive cannot write the indexes of {suite}")
-    # It also exits with 0 if it cannot write the copies in by-hash/, as on a full disk.
+    require_current_date(directory, suite, release)
+    # apt-ftparchive also exits with 0 if it cannot write the copies in by-hash/, as on a full disk.
     for index_file in (directory.staging / "dists" / suite).glob("main/*/Packages*"):
         copy = index_file.parent / "by-hash" / "SHA256" / sha256(index_file)
         if not copy.exists() or sha256(copy) != copy.name:
@@ -68,7 +88,7 @@ def stage_suite(directory: Directory, suite: str, stanzas: dict[str, str], signe
 
 
 def stage_indexes(directory: Directory, published: dict[str, str], signer: Signer) -> list[str]:
-    """Indexes the published and the staged files, and returns their paths. `published` has the current checksums.
+    """Indexes the published and the staged files, and returns their paths. `published` has the known checksums.
 
     Every suite gets an index for every architecture, even an empty one, so that `apt update` succeeds everywhere."""
     stanzas = scan_pool(directory.root) | scan_pool(directory.staging)

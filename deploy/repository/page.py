@@ -24,6 +24,7 @@ Components: main
 Signed-By:
 {key}
 END
+chmod 644 /etc/apt/sources.list.d/tally.sources
 apt update
 """
 PAGE = """\
@@ -50,14 +51,15 @@ a, code {{ overflow-wrap: anywhere; }}
 If you run a cluster, also read there how to upgrade one node at a time.</p>
 {portable}</html>
 """
+# If the output were named SHA256SUMS, gpgv would warn that this file "was NOT verified".
 PORTABLE = """\
 <h2>Other distributions</h2>
 <ul>
 {files}
 </ul>
 <p>Download one of these files, with {checksums} and {keyring}, and verify it:</p>
-<pre id="verify">gpgv --keyring ./tally.gpg --output - SHA256SUMS.asc &gt;SHA256SUMS &amp;&amp;
-    sha256sum --check --ignore-missing SHA256SUMS</pre>
+<pre id="verify">gpgv --keyring ./tally.gpg --output - SHA256SUMS.asc &gt;tally.sha256 &amp;&amp;
+    sha256sum --check --ignore-missing tally.sha256</pre>
 """
 
 

@@ -68,6 +68,11 @@ class Contents(RepositoryTest):
         self.publish()
         client.update()
         self.assertEqual(client.versions(), ["0.9+deb12"])
+        # Some machines may still have the withdrawn package, so its version must not name other contents.
+        self.assertIn("never replaced", self.refusal(self.package("0.10+deb12", content="rebuilt")))
+        self.publish(second)
+        client.update()
+        self.assertEqual(client.download(), second.read_bytes())
 
     def test_a_repeated_run_changes_only_the_signatures(self):
         files = self.package("1+deb12"), self.portable("tally-1-1.x86_64.rpm")
@@ -97,7 +102,9 @@ class Contents(RepositoryTest):
         new = self.portable("tally-0.10+1.2.gabc-3.x86_64.rpm")
         (new.parent / "build.log").touch()
         self.publish()
-        self.assertEqual(self.verify_portable(old.name, new.name).stdout, f"{new.name}: OK\n{old.name}: OK\n")
+        verified = self.verify_portable(old.name, new.name)
+        self.assertEqual(verified.stdout, f"{new.name}: OK\n{old.name}: OK\n")
+        self.assertNotIn("WARNING", verified.stderr)
         self.assertRegex((self.repository / "index.html").read_text(), r"tally-0\.10.*\n.*tally-0\.9")
         for name in (new.name, "SHA256SUMS.asc"):
             file = self.repository / "portable" / name
@@ -111,6 +118,11 @@ class Contents(RepositoryTest):
         run("sh", "-c", 'umask 077; exec "$@"', "sh", *self.command())
         self.assertEqual({path.stat().st_mode & 0o777 for path in (self.repository, *self.repository.rglob("*"))},
                          {0o644, 0o755})
+
+    def test_every_user_of_a_client_can_read_its_sources_file_whatever_the_umask(self):
+        self.publish(self.package("1+deb12"))
+        self.addCleanup(os.umask, os.umask(0o077))
+        self.assertEqual((self.client().root / "etc/apt/sources.list.d/tally.sources").stat().st_mode & 0o777, 0o644)
 
     def test_the_commands_of_the_manual_create_a_key_and_publish(self):
         prepare, build = documented("Publish the packages")
@@ -167,6 +179,17 @@ class Refusals(RepositoryTest):
         rpm.unlink()
         self.publish(*files)
         self.assertEqual(client.download(), files[0].read_bytes())
+
+    def test_an_index_older_than_the_published_one_is_refused_because_apt_would_ignore_it(self):
+        self.publish(self.package("1+deb12"))
+        indexes, new = list(self.repository.glob("dists/*/InRelease")), self.package("2+deb12")
+        for index in indexes:
+            index.write_text(re.sub("(?m)^Date: .*", "Date: Fri, 01 Jan 2100 00:00:00 +0000", index.read_text()))
+        self.assertRegex(self.refusal(new), r"01 Jan 2100.* clock.* delete .*/dists/\*/InRelease")
+        for index in indexes:
+            index.unlink()
+        self.publish(new)
+        self.assertEqual(self.client().download(), new.read_bytes())
 
     def test_a_directory_with_another_site_is_not_overwritten(self):
         self.repository.mkdir(parents=True)
