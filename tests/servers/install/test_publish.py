@@ -134,6 +134,15 @@ class Contents(RepositoryTest):
             command.replace("/var/www/html/tally", shlex.quote(str(self.repository))))
         self.assertEqual(self.client().versions(), ["1+deb12"])
 
+    def test_the_commands_of_the_manual_restore_the_hold_after_a_failed_installation(self):
+        for program, script in (("apt-get", '[ "$1" = update ] || exit 100'), ("apt-mark", 'echo "$@"'),
+                                ("tallyctl", "echo healthy")):
+            (self.top / program).write_text(f"#!/bin/sh\n{script}\n")
+            (self.top / program).chmod(0o755)
+        for commands in (documented("Upgrade one node at a time")[1], *documented("Go back to an earlier version")):
+            result = run("env", f"PATH={self.top}", "/bin/sh", "-c", commands, check=False)
+            self.assertEqual((result.returncode, result.stdout), (100, "hold tally\n"), commands)
+
 
 class Refusals(RepositoryTest):
     def test_files_that_do_not_belong_are_refused_before_anything_is_published(self):
