@@ -1,168 +1,61 @@
-"""The farm of deployments.md, with real Kamailio and Asterisk on a private LAN."""
+"""Who pays and who is refused in the farm of deployments.md, with real Kamailio and Asterisk on a private LAN."""
 
-import glob
 import json
-import os
 import re
-import time
 
 import pytest
 
-from support.asterisk.deployments import FORBIDDEN, PAGE, DeploymentTest, recipe, route
-from support.asterisk.dialplans import example
-from support.asterisk.lan_pbxs import PHONES_HOST, path_of
+from support.asterisk.deployments import FORBIDDEN
 from support.asterisk.metered_office import number_on
-from support.asterisk.pbx import write
-from support.asterisk.softphones import BUSY, OK
-from support.documents import text_of
-from support.harness import eventually, run
+from support.asterisk.proxy_farm import EMERGENCY, MOBILE, FarmTest
+from support.asterisk.softphones import BUSY, OK, RINGING
+from support.harness import eventually
 
 pytestmark = pytest.mark.slow
 
 
-class ProxyFarm(DeploymentTest):
-    PROXY, USERS = "192.0.2.20", ("201", "202", "203", "204", "205")
-    KAMAILIO = """#!KAMAILIO
-log_stderror=yes
-children=1
-disable_tcp=yes
-auto_aliases=no
-dns=no
-rev_dns=no
-listen=udp:{proxy}:5060
-{modules}
-modparam("dispatcher", "list_file", "{folder}/dispatcher.conf")
-{recipe}
-request_route {{
-    if (has_totag()) {{
-        if (loose_route() || t_check_trans())
-            t_relay();
-        exit;
-    }}
-    record_route();
-    if (ds_is_from_list("1")) {{
-        route(TO_PHONE);
-        t_on_reply("REPLY");
-{locations}
-    }} else if ($fU == "gateway") {{
-        ds_select_dst("1", "4");
-    }} else {{
-        if (!pv_proxy_authenticate("farm", "$fU", "0")) {{
-            proxy_challenge("farm", "0");
-            exit;
-        }}
-        route(TO_FARM);
-        consume_credentials();
-    }}
-    t_relay();
-}}
-onreply_route[REPLY] {{
-    route(ON_REPLY);
-}}
-"""
-    SETTINGS = "\n".join(re.search(r"give the endpoint `(.*?)` and `(.*?)`", text_of(PAGE)).groups())
-    ENDPOINTS = f"""[proxy](endpoint)
-{SETTINGS}
-aors = proxy
-[proxy]
-type = aor
-contact = sip:{PROXY}
-[proxy]
-type = identify
-endpoint = proxy
-match = {PROXY}
-[trunk1](endpoint)
-context = from-pstn
-aors = trunk1
-[trunk1]
-type = aor
-"""
-    DIALPLAN = """[from-pstn]
-include => proxy-users
-exten => 600,1,Dial(Local/203@proxy-users)
-[from-internal]
-include => proxy-users
-"""
-
-    def setUp(self):
-        super().setUp()
-        self.plug_in_phones((*self.USERS, "trunk1", "gateway"), self.PROXY)
-        self.members = self.join_all([self.machine(number, host=self.host(number)) for number in (1, 2)])
-        for node in self.members:
-            self.asterisk(node.host, node.address, f"{self.ENDPOINTS}contact = sip:{self.phones['trunk1'].address}\n",
-                          node, self.DIALPLAN + route("_00.", "abroad", 30) + example("deployments.md", "from-proxy"),
-                          TALLY_MONTHLY_MINUTES=500, TALLY_FRAUD_CAP="6,for=1h,route=abroad")
-        write(self.folder, dispatcher="".join(f"1 sip:{node.address}:5060\n" for node in self.members),
-              kamailio=self.KAMAILIO.format(
-                  proxy=self.PROXY, folder=self.folder, recipe=recipe("kamailio"),
-                  modules="".join(f'loadmodule "{name}.so"\n'
-                                  for name in "tm sl rr pv textops siputils auth htable dispatcher".split()),
-                  locations="".join(f'if ($rU == "{user}") $du = "sip:{self.phones[user].address}";\n'
-                                    for user in self.USERS)))
-        libraries, = glob.glob(os.path.join(os.path.dirname(path_of("kamailio")), "../lib/*/kamailio"))
-        proxy = self.host(20)
-        self.serve(proxy, "kamailio", "-DD", "-L", f"{libraries}/modules",
-                   "-Y", "/run", "-f", os.path.join(self.folder, "kamailio.conf"), LD_LIBRARY_PATH=libraries)
-
-        def listens():
-            with proxy.namespace:
-                return time.sleep(0.1) or f"{self.PROXY}:5060" in run("ss", "-uln").stdout
-        eventually(listens, 30, "Kamailio listens")
-
-    def rings(self, user, call):
-        """Returns the user's end of a call that `call` places."""
-        self.phones[user].received.clear()
-        for pbx in self.pbxs:
-            pbx.ami.events.clear()
-        call()
-        dialog = self.phones[user].gets(user)
-        self.wait_bridged(f"{user}@proxy")
-        return dialog
-
-    def call_in(self, number, pbx):
-        self.phones["trunk1"].server = self.pbxs[pbx].host.address
-        return self.phones["trunk1"].call(number, "0409999")
-
-    def gets_outside_call(self, user, pbx, number=None):
-        return self.rings(user, lambda: self.call_in(number or user, pbx))
-
-    def forward(self, user):
-        """Makes the user's phone redirect its next call, and returns the number."""
-        self.phones[user].forward_once = number = number_on("00")
-        return number
-
-    def blind(self, call, named="205"):
-        call.extra += f"Referred-By: <sip:{named}@{PHONES_HOST}>\n"
-        call.transfer(number := number_on("00"))
-        return number
-
-    def transfer_outside(self, first, user):
-        """Makes an attended transfer, after which Asterisk ends the user's second call and keeps the carrier's."""
-        second, at_carrier = self.talk(user, payer=user)
-        first.transfer(second.number, second)
-        eventually(lambda: second.ended, 20, "the transfer succeeds")
-        self.assertIsNone(at_carrier.ended)
+class ProxyFarm(FarmTest):
+    rules = FarmTest.rules | {"TALLY_FRAUD_CAP": "6,for=1h,route=abroad"}
 
     def prompts(self):
         return sum(pbx.log().count("Playing 'pbx-transfer") for pbx in self.pbxs)
 
-    def finish(self):
-        for party in self.phones:
-            for dialog in list(party.dialogs.values()):
-                if dialog.answered:
-                    dialog.hang_up()
+    def assertRefused(self):
+        """A refused transfer ends its call, with nobody else hanging up."""
         for pbx in self.pbxs:
             pbx.wait_idle()
+        self.assertLedger()
 
-    def assertLedger(self):
-        self.finish()
-        self.assertCountEqual([call for _, call in self.paid], self.phones["trunk1"].received)
-        self.assertBilled(*self.members)
-        for node in self.members:
-            for user in self.USERS:
-                lines = node.ctl("--json", "statement", "minutes", "--of", user).stdout.splitlines()
-                self.assertEqual(sum(json.loads(line)["type"] == "call" for line in lines),
-                                 sum(payer == user for payer, _ in self.paid))
+    def ring_unanswered(self, picker):
+        """Lets 205 ring with an outside call on the picker's Asterisk, and returns 205's end of it."""
+        self.pin(picker, 0)
+        self.pbxs[0].flush_events()
+        self.pbxs[0].ami.events.clear()
+        self.phones["205"].received.clear()
+        self.phones["205"].respond = lambda _: RINGING
+        self.call_in("205", 0)
+        ringing = self.phones["205"].gets("205")
+        self.phones["205"].respond = lambda _: OK
+        self.pbxs[0].ami.wait(lambda: self.pbxs[0].ami.find("DialState", DialStatus="RINGING"), "Asterisk sees it ring")
+        return ringing
+
+    def connect(self, call):
+        """Waits until a call that has taken the place of 205 is connected."""
+        self.assertEqual(call.result(), OK)
+        eventually(lambda: self.pbxs[0].ami.find("BridgeEnter", BridgeNumChannels="2"), 30, "the call is connected")
+        call.extra = ""
+        return call
+
+    def pick_up(self, user):
+        self.ring_unanswered(user)
+        return self.connect(self.phones[user].call("*8"))
+
+    def take_over(self, user):
+        """Picks a call up as a BLF key does, with the header Replaces."""
+        ringing = self.ring_unanswered(user)
+        to_tag, from_tag = (each.split("tag=")[1] for each in (ringing.remote, ringing.local))
+        replaces = f"Replaces: {ringing.id};to-tag={to_tag};from-tag={from_tag}\n"
+        return self.connect(self.phones[user].call("205", extra=replaces))
 
     def test_each_users_bill_equals_the_carriers_ledger(self):
         """Each kind of call is checked at once, so that two errors cannot cancel out."""
@@ -204,8 +97,16 @@ include => proxy-users
             first.transfer("205", calls[0])
             self.answered(self.blind(colleague, named="204"), "205")
             self.assertLedger()
-        with self.subTest("a call for which the proxy names no user"):
-            self.talk("gateway", payer="no-phone")
+        with self.subTest("blind transfer to a group with an outside member"):
+            self.rings("203", lambda: self.phones["204"].call("203")).transfer("601")
+            self.answered(MOBILE, "203")
+            self.assertLedger()
+        with self.subTest("Follow Me"):
+            self.assertEqual(self.phones["204"].call("602").result(), OK)
+            self.answered(MOBILE, "202")
+            self.assertLedger()
+        with self.subTest("blind transfer after a pickup"):
+            self.answered(self.blind(self.pick_up("202")), "202")
             self.assertLedger()
         for user, code in ("205", "*2"), ("203", "#"):
             with self.subTest("transfer by feature code", code=code):
@@ -222,6 +123,58 @@ include => proxy-users
         self.assertNotEqual(self.call_in("201", 1).result(), OK)
         self.transfer_outside(first, "201")
         self.assertLedger()
+
+    def test_a_user_who_takes_over_a_call_transfers_it_only_to_colleagues_and_emergency_numbers(self):
+        self.blind(self.take_over("202"))
+        self.assertRefused()
+        self.rings("203", lambda call=self.take_over("202"): call.transfer("203"))
+        self.finish()
+        self.take_over("202").transfer(EMERGENCY)
+        self.answered(EMERGENCY)
+        self.assertLedger()
+
+    def test_a_locked_user_reaches_no_outside_number_but_an_emergency_number(self):
+        self.lock("201")
+        phone, pbx = self.phones["201"], self.pbxs[0].host.address
+        other_realm = ('Proxy-Authorization: Digest username="202", realm="other.example", nonce="1", '
+                       f'uri="sip:other.example", response="{"0" * 32}"\n')
+        for name, options in (("credentials for another realm", {"extra": other_realm}),
+                              ("From in another domain", {"identity": "202@other.example"}),
+                              ("an Asterisk in the Request-URI", {"host": pbx, "extra": "X-User: 202\n"})):
+            with self.subTest(name):
+                self.assertEqual(phone.call(number_on("00"), **options).result(), FORBIDDEN)
+        with self.subTest("a colleague's forward"):
+            self.forward("202")
+            self.assertNotEqual(phone.call("202").result(), OK)
+        with self.subTest("transfer to a colleague's forward"):
+            self.forward("202")
+            self.gets_outside_call("201", 0).transfer("202")
+            self.assertRefused()
+        with self.subTest("transfer to a group with an outside member"):
+            self.rings("201", lambda: self.phones["204"].call("201")).transfer("601")
+            self.assertRefused()
+        for take in self.pick_up, self.take_over:
+            with self.subTest("transfer", after=take.__name__):
+                self.blind(take("201"))
+                self.assertRefused()
+        self.assertEqual((call := phone.call(EMERGENCY)).result(), OK)
+        self.answered(EMERGENCY)
+        self.blind(call)
+        self.assertRefused()
+
+    def test_only_the_refused_user_hears_the_cause(self):
+        def heard(pbx):
+            return " ".join(re.findall(r"Playing '([\w-]+)\.", pbx.flush_log()))
+        self.lock("201")
+        self.members[0].ctl("phone", "202", "--minutes", "0", "--force")
+        for user in "201", "202":
+            self.pin(user, 0)
+            self.assertEqual(self.phones[user].call(number_on("00")).result(), FORBIDDEN)
+        self.blind(self.gets_outside_call("201", 1))
+        self.assertRefused()
+        self.assertEqual([heard(pbx) for pbx in self.pbxs],
+                         ["sorry your extension is disabled sorry vm-youhave vm-no minutes",
+                          "sorry please-try-call-later"])
 
     def test_a_fraud_lock_refuses_its_user_and_no_other(self):
         for _ in range(6):

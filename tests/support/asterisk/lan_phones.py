@@ -91,11 +91,13 @@ class LanParty(Party):
         if self.registration:
             self.registration.refresh_if_due()
 
-    def call(self, number, caller_id=None, extra=""):
+    def call(self, number, caller_id=None, extra="", host=None, identity=None):
+        """`host` replaces the server in the Request-URI, which then is an outbound proxy. `identity` replaces From."""
         with self.phones.changed:
-            dialog = LanDialog(self, f"lan{next(_serials)}", number, f"<sip:{self.name}@{self.server}>;tag=caller",
-                               f"<sip:{number}@{self.server}>")
-            dialog.target = f"sip:{number}@{self.server}"
+            target = f"sip:{number}@{host or self.server}"
+            dialog = LanDialog(self, f"lan{next(_serials)}", number,
+                               f"<sip:{identity or f'{self.name}@{self.server}'}>;tag=caller", f"<{target}>")
+            dialog.target, dialog.route = target, [f"<sip:{self.server};lr>"] * bool(host)
             dialog.extra = f"P-Asserted-Identity: <sip:{caller_id or self.name}@{self.server}>\n{extra}"
             dialog.request("INVITE", body=self.phones.sdp(self), branch=dialog.id)
         return dialog
@@ -139,14 +141,17 @@ class LanParty(Party):
     def _on_response(self, dialog, status, message):
         if isinstance(dialog, Registration):
             dialog.on_response(status, message)
-        if status < OK or header(message, "CSeq") != f"{dialog.cseq} INVITE":
+        # Like a real phone, it ignores an error that arrives after the answer.
+        if header(message, "CSeq") != f"{dialog.cseq} INVITE" or (dialog.answered and status != OK):
             return
-        first_remote, dialog.remote = dialog.remote, header(message, "To")
+        dialog.remote = header(message, "To")
+        if status < OK:
+            return
         if status not in CREDENTIALS and not dialog.status:
             dialog.set_status(status, message)
         dialog.request("ACK", branch=status != OK and dialog.id)
         if status in CREDENTIALS:
-            dialog.remote = first_remote
+            dialog.remote = dialog.remote.partition(";tag=")[0]
             dialog.request("INVITE", self.credentials(status, message, "INVITE", dialog.target), self.phones.sdp(self),
                            dialog.id)
 
