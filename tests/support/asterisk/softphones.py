@@ -161,6 +161,8 @@ class Party:
             self._on_request(dialog, method, message)
 
     def _on_response(self, dialog, status, message):
+        if header(message, "CSeq") in ("1 MESSAGE", "1 REGISTER") and dialog:
+            dialog.status = status
         if header(message, "CSeq") != "1 INVITE":
             return
         dialog.remote = header(message, "To")
