@@ -50,6 +50,8 @@ class Bill(HotelConsoleTest):
         self.wait_text("#bill h3", "Minutes to bill")
         self.window.act('[name="month"] [value="2027-03"]', "click")
         self.wait_text("#bill-gaps", "The log has nothing before Mar 8, 2027")
+        self.wait_text("#bill-view .summary", "no minutes in March 2027. The outbound rules count minutes only if "
+                                              "TALLY_MONTHLY_MINUTES is set")
         self.talk(2)
         self.window.act('[name="month"] [value="2027-05"]', "click")
         self.wait_text("#bill h3", "Minutes to bill, May 2027 (so far)")
