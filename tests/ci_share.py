@@ -6,7 +6,7 @@ import pytest
 
 # These three lists have the only tests of Asterisk and money that CI leaves out.
 # These wait for failovers, with several Asterisks each.
-DEPLOYMENTS = ("test_standby_pair.py", "test_proxy_farm.py", "test_published_port.py")
+DEPLOYMENTS = ("test_standby_pair.py", "test_proxy_farm.py", "test_proxy_farm_failover.py", "test_published_port.py")
 LONGER_STORMS = ("test_call_storm.py::Longer",)  # CI runs a short storm on each dialplan.
 # These build a release from 0.5.0 to 0.8.0. CI does test the data and include files of those releases.
 BUILD_OLDER_RELEASES = (
