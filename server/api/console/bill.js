@@ -65,7 +65,8 @@ async function loadChoice(name, month, signal) {
     const names = await fetchNames(signal);
     const bill = !name && mayBill && await readLog("bill", {month}, signal);
     // The node forgets a quota whose totals have expired, but the log still has its calls.
-    const usesMinutes = names.includes(MINUTES_QUOTA) || (bill && bill.rows.length > 0);
+    // If there is no quota to report instead, the empty bill says how to have minutes counted.
+    const usesMinutes = names.includes(MINUTES_QUOTA) || (bill && (bill.rows.length > 0 || names.length === 0));
 
     $("#bill-kinds").hidden = !usesMinutes && !(mayBill && name === MINUTES_QUOTA);
     if (bill && usesMinutes)

@@ -77,6 +77,10 @@ class Bill(HotelConsoleTest):
         self.wait_rows("#bill h3", "prepaid, April 2027")
         self.assertEqual(self.texts("#bill-kinds"), [])
 
+    def test_a_node_without_any_quota_says_how_to_have_minutes_counted(self):
+        self.visit("bill")
+        self.wait_text("#bill-view .summary", "only if TALLY_MONTHLY_MINUTES is set")
+
     def test_a_report_comes_first_if_minutes_are_unused(self):
         self.clock.set(APRIL)
         self.dial("sms", "of=302", "by=3")
