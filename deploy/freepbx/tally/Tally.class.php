@@ -46,9 +46,9 @@ class Tally extends \FreePBX_Helpers implements \BMO
         if ($status === MODULE_STATUS_NOTINSTALLED) {
             (new Tally\Labels($this->pbx()))->suggest();
         }
-        $this->FreePBX->Job->addClass('tally', 'doctor', Tally\Job::class, '*/15 * * * *');
         // FreePBX runs its jobs one after another, by their last argument. Others have 100, and may take long.
         $this->FreePBX->Job->addClass('tally', 'minute', Tally\MinuteJob::class, '* * * * *', 30, true, 10);
+        $this->FreePBX->Job->addClass('tally', 'doctor', Tally\Job::class, '*/15 * * * *');
     }
 
     public function uninstall(): void
