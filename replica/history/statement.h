@@ -14,6 +14,9 @@ struct statement {
  * count instead. Returns false if out of memory. */
 bool statement_add(struct statement *s, const struct event *event);
 
+/* Returns true if one of the calls has a route. */
+bool statement_has_routes(const struct statement *s);
+
 /* Receives a row (see deploy/man/tallyctl-json.5) and takes over its reference. The row is
  * NULL if out of memory. Returns false to stop. */
 typedef bool statement_row_fn(void *arg, json_t *row);

@@ -158,6 +158,12 @@ class Routes(FrontDesk):
         self.assertEqual([row.get("route") for row in rows], ["abroad", "abroad", "-local", None, None])
         self.assert_described()
 
+    def test_a_statement_without_routes_keeps_the_columns_of_0_9_0(self):
+        for options in ["minutes"], ["--stay", "this"]:
+            header, first = self.csv("statement", *options, "--of", "203")[:2]
+            self.assertRegex(header, ",number,call_id,text$")
+            self.assertIn("call,", first)
+
     def test_a_top_up_of_an_allowance_of_0_pays_for_no_call(self):
         rules = {"MONTHLY_MINUTES": "0"}
         self.server.ctl("add", "minutes", "-60", "--of", "204", "--per", "month", "--reason", "more")
