@@ -9,8 +9,11 @@ const MODULE_STATUS_NOTINSTALLED = 0;
 const MODULE_STATUS_DISABLED = 1;
 const MODULE_STATUS_ENABLED = 2;
 
+error_reporting(E_ALL);
 set_error_handler(function (int $level, string $text, string $file, int $line) {
-    throw new ErrorException($text, 0, $level, $file, $line);
+    if ($level & error_reporting()) {
+        throw new ErrorException($text, 0, $level, $file, $line);
+    }
 });
 $GLOBALS['db'] = json_decode(file_get_contents(WEB_ROOT . '/state.json'), true);
 $GLOBALS['db']['uids'][] = getenv('USER');
@@ -109,14 +112,22 @@ class FreePBX
     }
 }
 
-/** As Swift Mailer does, this returns 0 if the server refuses the recipient, and throws if it is down. */
+/**
+ * As Swift Mailer does, this returns 0 if the server refuses the recipient, throws if it is down, and uses a callable
+ * that PHP 8.2 has deprecated.
+ */
 class Mail
 {
     private array $message = [];
 
     public function __call($name, $arguments)
     {
-        $this->message[$name] = $arguments[0];
+        call_user_func([$this, 'Mail::keep'], $name, $arguments[0]);
+    }
+
+    private function keep($name, $value)
+    {
+        $this->message[$name] = $value;
     }
 
     public function send()

@@ -76,6 +76,8 @@ class LockMail
     {
         $freepbx = $this->pbx->freepbx;
         $system = Text::line((string) $freepbx->Config->get('FREEPBX_SYSTEM_IDENT'));
+        // The mailer uses forms that PHP 8.2 has deprecated, and FreePBX turns each reported error into an exception.
+        $reported = error_reporting(error_reporting() & ~E_DEPRECATED);
         try {
             // FreePBX's own instance keeps its message, with whatever other jobs have added to it.
             $class = get_class($freepbx->Mail);
@@ -93,6 +95,7 @@ class LockMail
         } catch (\Throwable $error) {
             $cause = rtrim(Text::line($error->getMessage()), '.');
         }
+        error_reporting($reported);
         if ($cause !== null) {
             throw new Failure("FreePBX's mailer has not accepted the e-mail to $address. $cause.");
         }
