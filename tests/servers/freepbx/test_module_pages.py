@@ -61,10 +61,15 @@ class Rules(ModuleTest):
         self.rules()
         store = self.machine.state["store"]
         store["globals"] |= {"BARRED": "x\n[general]", "FRAUD_CAP": "many"}
-        self.machine.change(store=store | {"destinations": {"1": {"kind": "night"}}})
+        night = {"name": "Night", "kind": "night", "argument": "1)", "next": "from-did-direct,101,1"}
+        damaged = {"1": {"kind": "night"}, "2": "text", "3": night | {"kind": "other"}, "4": night | {"name": []}}
+        self.machine.change(store=store | {"destinations": damaged | {"5": night}})
         self.assertEqual(self.globals(), {"MONTHLY_MINUTES": "unlimited", "FRAUD_CAP": "many"})
         self.assertEqual(str(self.steps()).count("splice"), 2)
         self.assertIn("Tally could not", self.machine.state["notices"]["hook"])
+        # An extension's page lists the destinations. FreePBX reports the users of a missing one.
+        code = "return [count(tally_destinations()), tally_getdestinfo('ext-tally,1,1')];"
+        self.assertEqual(self.machine.evaluate(code), [1, []])
 
     def test_the_id_of_a_deleted_trunk_or_route_does_not_pass_to_a_new_one(self):
         self.rules(fraud_max="10", fraud_routes=["3"], free_routes=["2", "3"])

@@ -15,6 +15,7 @@ if ($command === 'eval') {
     $db['reloads']++;
     if ($db['status'] === MODULE_STATUS_ENABLED) {
         FreePBX::Tally()->doDialplanHook($dialplan);
+        tally_check_destinations();
         FreePBX::Tally()->updateDashboard();
     }
     echo json_encode($dialplan->recorded);

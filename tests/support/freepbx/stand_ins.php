@@ -167,9 +167,10 @@ class gui_textbox extends gui_hidden
 
 class gui_radio extends gui_hidden
 {
-    public function __construct(string $name, array $choices, string $value)
+    public function __construct(string $name, array $choices, string $value, string $label, string $help)
     {
         parent::__construct($name, $value);
+        echo "<span title=\"$help\"></span>";
     }
 }
 

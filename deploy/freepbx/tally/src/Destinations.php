@@ -63,10 +63,18 @@ class Destinations
         }
     }
 
-    /** @return array<int, array> */
+    /**
+     * Omits damaged records, because FreePBX lists the destinations for Apply Config and for each extension's page. It
+     * reports whatever leads to an omitted one as a bad destination.
+     *
+     * @return array<int, array>
+     */
     public function all(): array
     {
-        return $this->store->getAll(self::GROUP);
+        return array_filter($this->store->getAll(self::GROUP), function ($stored): bool {
+            $texts = is_array($stored) ? array_filter($stored, 'is_string') : [];
+            return isset($texts['name'], $texts['argument'], $texts['next'], self::KINDS[$texts['kind'] ?? '']);
+        });
     }
 
     /** @param ?int $id Null for a new destination. */
