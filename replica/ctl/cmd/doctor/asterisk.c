@@ -2,6 +2,7 @@
  * through its console (asterisk -rx). It places no call, and never connects to the URL,
  * which may belong to another server. */
 #include <netdb.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -212,6 +213,19 @@ static void check_features(struct doctor *d, struct dialplan_console *console,
     }
 }
 
+/* `settings` is the output of "core show settings".
+ * Source: Asterisk main/asterisk.c, handle_show_settings(). */
+static void store_data_dir(struct doctor *d, const char *settings)
+{
+    const char *value = doctor_after_prefix(settings, "Data directory:");
+
+    if (value == NULL)
+        return;
+    value += strspn(value, " ");
+    snprintf(d->asterisk_data_dir, sizeof d->asterisk_data_dir, "%.*s",
+             (int)strcspn(value, "\r\n"), value);
+}
+
 /* Returns false if the console does not respond. */
 static bool check_dialplan(struct doctor *d, struct dialplan_console *console)
 {
@@ -279,6 +293,7 @@ void doctor_asterisk(struct doctor *d)
         return;
     console.cache = json_object();
     code = check_dialplan(d, &console) ? 0 : console.code;
+    store_data_dir(d, console_output(&console, "core show settings"));
     json_decref(console.cache);
     if (code == 0)
         return;

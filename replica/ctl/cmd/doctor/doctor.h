@@ -3,6 +3,7 @@
 #ifndef REPLICA_CTL_CMD_DOCTOR_DOCTOR_H
 #define REPLICA_CTL_CMD_DOCTOR_DOCTOR_H
 #include <jansson.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -26,6 +27,8 @@ struct doctor {
     struct processes processes;
     json_t *status; /* of a node that runs; NULL: it does not, or does not answer */
     json_t *lines;  /* {"check", "ok", "degraded", "what", "do"} */
+    char asterisk_data_dir
+        [PATH_MAX]; /* astdatadir; empty if Asterisk has not reported it */
     bool ill;
 };
 
@@ -85,7 +88,7 @@ bool doctor_list_may_have_local(struct doctor *d, const char *name);
 /* Returns the running node's calling code, or else the configured one, or 0. */
 unsigned doctor_country(const struct doctor *d);
 /* replica/ctl/cmd/doctor/sounds.c: the sounds that scripts play, if Asterisk is on this
- * machine. */
+ * machine. Call it after doctor_asterisk(), which sets asterisk_data_dir. */
 void doctor_sounds(struct doctor *d);
 
 #endif

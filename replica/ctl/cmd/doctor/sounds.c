@@ -12,8 +12,7 @@
 enum { NAME_SIZE = 128 };
 
 struct sounds {
-    struct doctor *doctor;
-    const char *folder;
+    char folder[PATH_MAX + sizeof "/sounds"];
     unsigned found, missing;
     char missing_names[400];
 };
@@ -21,11 +20,17 @@ struct sounds {
 /* In any language and format. */
 static bool is_there(const char *folder, const char *name)
 {
-    char pattern[2 * NAME_SIZE + 64];
+    char pattern[2 * (PATH_MAX + NAME_SIZE) + 64];
+    size_t len = 0;
     glob_t found;
     bool any;
 
-    snprintf(pattern, sizeof pattern, "%s/{%s,*/%s}.*", folder, name, name);
+    for (const char *at = folder; *at != '\0'; at++) {
+        if (strchr("\\*?[]{},", *at) != NULL)
+            pattern[len++] = '\\';
+        pattern[len++] = *at;
+    }
+    snprintf(pattern + len, sizeof pattern - len, "/{%s,*/%s}.*", name, name);
     any = glob(pattern, GLOB_BRACE | GLOB_NOSORT, NULL, &found) == 0;
     globfree(&found);
     return any;
@@ -76,25 +81,49 @@ static void see_scripts(struct sounds *s, const struct conf *conf)
             see_step(s, conf->scripts[i].lines[j].value);
 }
 
+/* Returns false if the data directory has no readable directory of sounds.
+ * Source: Asterisk main/file.c, build_filename(). */
+static bool search(struct sounds *s, const char *data_dir, const struct conf *conf)
+{
+    *s = (struct sounds){0};
+    snprintf(s->folder, sizeof s->folder, "%s/sounds", data_dir);
+    if (access(s->folder, R_OK | X_OK) != 0)
+        return false;
+    see_ready_made(s);
+    see_scripts(s, conf);
+    return true;
+}
+
+/* Searches the default data directories of upstream Asterisk and of Debian's package, and keeps
+ * the better result. Debian creates both, but puts only recordings into the first. */
+static bool search_defaults(struct sounds *s, const struct conf *conf)
+{
+    const bool has_upstream = search(s, "/var/lib/asterisk", conf);
+    struct sounds debian;
+
+    if (!search(&debian, "/usr/share/asterisk", conf))
+        return has_upstream;
+    if (!has_upstream || debian.found > s->found)
+        *s = debian;
+    return true;
+}
+
 void doctor_sounds(struct doctor *d)
 {
-    static const char *const folders[] = {"/var/lib/asterisk/sounds",
-                                          "/usr/share/asterisk/sounds"};
-    struct sounds s = {.doctor = d};
+    const bool is_known = d->asterisk_data_dir[0] != '\0';
+    struct sounds s;
+    char folder[256];
 
-    for (size_t i = 0; i < sizeof folders / sizeof folders[0] && s.folder == NULL; i++)
-        if (access(folders[i], R_OK | X_OK) == 0)
-            s.folder = folders[i];
-    if (s.folder == NULL || d->conf == NULL)
+    if (d->conf == NULL || !(is_known ? search(&s, d->asterisk_data_dir, d->conf)
+                                      : search_defaults(&s, d->conf)))
         return;
-    see_ready_made(&s);
-    see_scripts(&s, d->conf);
+    doctor_copy_line(folder, sizeof folder, s.folder);
     if (s.missing > 0)
         doctor_say(
             d, "sounds",
             "install them (Asterisk's core and extra sounds), or change the scripts",
-            "not in %s:%s", s.folder, s.missing_names);
+            "not in %s:%s", folder, s.missing_names);
     else
         doctor_say(d, "sounds", NULL, "all %u used by scripts are in %s", s.found,
-                   s.folder);
+                   folder);
 }
