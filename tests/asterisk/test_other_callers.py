@@ -94,6 +94,21 @@ class Mailboxes:
         self.assertLedger()
 
     @pytest.mark.long
+    def test_mailbox_without_a_password_opens_disa(self):
+        self.rules(LOGINS)
+        call = self.office["trunk1"].call(DISA)
+        self.enters(call, "vm-login", "500#")
+        self.assertConnects(self.dials_in_disa(call, None, "031"), "500")
+        self.assertLedger()
+
+    @pytest.mark.long
+    def test_locked_mailbox_reaches_the_forward_of_a_colleague(self):
+        self.rules(LOGINS)
+        self.redirects("101", "031", lambda: self.dials_in_disa(self.office["trunk1"].call(DISA), "109", "101"))
+        self.assertConnects("031", "101")
+        self.assertLedger()
+
+    @pytest.mark.long
     def test_trunk_pays_for_disa_without_a_payer_until_it_is_locked(self):
         self.rules(LOGINS, TALLY_FRAUD_CAP="1,for=1h,route=abroad")
         carrier = self.office["trunk1"]
@@ -124,6 +139,12 @@ class VoiceBots:
         self.assertConnects(self.bot_calls(EMERGENCY))
         self.assertLedger()
         self.assertEqual(set(locked(self.node_)), {"109", "bot"})
+
+    def test_locked_voice_bot_reaches_the_forward_of_a_colleague(self):
+        self.rules()
+        self.redirects("101", number := number_on("030"), lambda: self.bot_calls("101", Account="109"))
+        self.assertConnects(number, "101")
+        self.assertLedger()
 
 
 class Forwards:
@@ -254,12 +275,25 @@ class Devices:
 
 class Applications:
     def invites(self, phone, number):
+        return self.invites_from(self.office[phone].call("800"), number)
+
+    def invites_from(self, call, number):
         self.ami.cli(f"dialplan set global GUEST {number}")
-        call = self.office[phone].call("800")
-        self.ami.wait(lambda: self.ami.find("ConfbridgeJoin"), f"{phone} is in the conference")
+        self.ami.wait(lambda: self.ami.find("ConfbridgeJoin"), "the caller is in the conference")
         call.result()
         call.press("1")
         return number
+
+    def is_put_into_the_conference(self, phone):
+        """Returns the phone's call to 102, after 102 has sent it to the conference by an attended transfer."""
+        self.office["102"].received.clear()
+        call = self.office[phone].call("102")
+        self.ami.wait(lambda: self.ami.find("BridgeEnter", BridgeNumChannels="2"), "102 is connected")
+        consultation = self.office["102"].call("800")
+        consultation.result()
+        self.ami.wait(lambda: self.ami.find("ConfbridgeJoin"), "102 is in the conference")
+        self.office["102"].received[-1].transfer("800", consultation)
+        return call
 
     def conference(self, lines):
         return (as_route("800", " same => n,ConfBridge(room1)\n") +
@@ -272,6 +306,19 @@ class Applications:
         self.assertRefused()
         self.assertConnects(self.invites("109", EMERGENCY))
         self.assertConnects(self.invites("trunk1", number_on("030")), "trunk1")
+        self.assertLedger()
+
+    def test_phone_pays_for_its_invitation_after_an_attended_transfer_into_the_conference(self):
+        self.rules(self.conference(example(PAGE, "Originate(")))
+        self.invites_from(self.is_put_into_the_conference("109"), number_on("030"))
+        self.assertRefused()
+        self.assertConnects(self.invites_from(self.is_put_into_the_conference("101"), number_on("030")), "101")
+        self.assertLedger()
+
+    def test_phone_that_is_forwarded_into_the_conference_invites_as_no_phone(self):
+        self.rules(self.conference(example(PAGE, "Originate(")))
+        call = self.redirects("101", "800", lambda: self.office["109"].call("101"))
+        self.assertConnects(self.invites_from(call, number_on("030")), "no-phone")
         self.assertLedger()
 
     def test_originated_call_inherits_no_payer(self):

@@ -113,7 +113,7 @@ class OnAsterisk(Shared, PathsTest):
         self.assertPayers({"690 has agent 101, sim7 calls 690, 101 answers, 101 consults N": "101"})
 
     def test_menu_of_the_manual_applies_the_rules_of_the_transferred_phone(self):
-        self.dialplan += as_route("_685X.", example("who-pays.md", "ATTENDEDTRANSFER=)") +
+        self.dialplan += as_route("_685X.", example("who-pays.md", ",ATTENDEDTRANSFER=)") +
                                   " same => n,Goto(from-internal,${EXTEN:3},1)\n")
         self.rules()
         self.assertPayers({"102 calls 3101, 101 answers, 101 transfers 685N": "102",

@@ -26,7 +26,7 @@ MODULES = """codec_resample res_audiosocket chan_audiosocket res_adsi res_smdi a
     res_stasis_recording res_stasis_snoop res_ari res_ari_model res_ari_events res_ari_channels""".split()
 PASSWORD = "7"
 VOICEMAIL = "[general]\nformat = wav\ndialout = from-internal\n[default]\n" + "".join(
-    f"{mailbox} => {PASSWORD},User\n" for mailbox in (101, 109))
+    f"{mailbox} => {PASSWORD},User\n" for mailbox in (101, 109)) + "500 => ,Sales\n"
 # Key 1 of a conference runs the context `invite`.
 CONFBRIDGE = "[default_user]\ntype = user\nquiet = yes\n[default_menu]\ntype = menu\n1 = dialplan_exec(invite,s,1)\n"
 # A call's guard outlasts it by some seconds, and sends no count. The channel that routes texts never ends.
@@ -151,9 +151,13 @@ class CallersTest(RulesTest):
 
     def forwards(self, phone, number, extension=None):
         """Returns the caller's dialog."""
+        return self.redirects(phone, number, lambda: self.office["trunk1"].call(extension or phone))
+
+    def redirects(self, phone, number, place_call):
+        """Forwards the call with which place_call() rings the phone, and returns that function's result."""
         self.office[phone].received.clear()
         self.office[phone].respond = lambda _: RINGING
-        call = self.office["trunk1"].call(extension or phone)
+        call = place_call()
         ringing, = self.office.phones.wait(lambda: self.office[phone].received, f"{phone} rings")
         ringing.number = number
         ringing.respond(REDIRECT)
