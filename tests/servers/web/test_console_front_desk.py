@@ -77,6 +77,17 @@ class FrontDesk(SupervisorTest):
         self.assertEqual({each["name"]: each["left"] for each in describe(self.server, "302")["balances"]},
                          {"prepaid": 29, "minutes": 498})
 
+    def test_a_prepaid_room_that_has_never_called_gets_credit(self):
+        self.server.ctl("phone", "302", "--label", "Room 302")
+        self.server.ctl("check-out", "302")
+        self.visit("phone?of=302")
+        self.wait_text("#phone-summary", "No calls recorded")
+        self.click("#phone-top-up")
+        self.click("#new-key-credit")
+        self.window.press("30" + ENTER)
+        self.wait_text("#phone-balances", "30 left")
+        self.assertEqual(dial_out(self.server, "302", {"PREPAID": "302", "MONTHLY_MINUTES": "500"}), "allowed")
+
     def test_a_room_without_a_total_is_checked_out(self):
         dial_out(self.server, "302", {"PREPAID": "302"})
         self.visit("phone?of=302")
