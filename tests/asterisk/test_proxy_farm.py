@@ -7,11 +7,13 @@ import pytest
 
 from support.asterisk.deployments import FORBIDDEN
 from support.asterisk.metered_office import number_on
-from support.asterisk.proxy_farm import EMERGENCY, MOBILE, FarmTest
-from support.asterisk.softphones import BUSY, OK, RINGING
+from support.asterisk.proxy_farm import EMERGENCY, MOBILE, PROXY, FarmTest
+from support.asterisk.softphones import BUSY, OK, RINGING, header
 from support.harness import eventually
 
 pytestmark = pytest.mark.slow
+
+UNAUTHENTICATED = 407
 
 
 class ProxyFarm(FarmTest):
@@ -161,6 +163,22 @@ class ProxyFarm(FarmTest):
         self.answered(EMERGENCY)
         self.blind(call)
         self.assertRefused()
+
+    def test_a_user_who_hides_their_number_pays_for_calls_and_reaches_an_emergency_number(self):
+        self.lock("202")
+        for identity in "anonymous@anonymous.invalid", f"Anonymous@{PROXY}", f"203@{PROXY}":
+            with self.subTest(identity):
+                at_carrier = self.talk("201", payer="201", identity=identity)[1]
+                self.assertIn("sip:anonymous@", header(at_carrier.invite, "From").lower())
+                self.assertEqual(self.phones["202"].call(number_on("00"), identity=identity).result(), FORBIDDEN)
+                self.assertEqual(self.phones["202"].call(EMERGENCY, identity=identity).result(), OK)
+        self.assertLedger()
+
+    def test_a_caller_without_an_account_reaches_no_asterisk(self):
+        self.carrier.server = PROXY
+        for identity in "anonymous@anonymous.invalid", f"201@{PROXY}":
+            self.assertEqual(self.carrier.call("202", identity=identity).result(), UNAUTHENTICATED)
+        self.assertEqual([pbx.flush_log().count("@from-proxy:") for pbx in self.pbxs], [0, 0])
 
     def test_only_the_refused_user_hears_the_cause(self):
         def heard(pbx):

@@ -92,13 +92,16 @@ class LanParty(Party):
             self.registration.refresh_if_due()
 
     def call(self, number, caller_id=None, extra="", host=None, identity=None):
-        """`host` replaces the server in the Request-URI, which then is an outbound proxy. `identity` replaces From."""
+        """`host` replaces the server in the Request-URI, which then is an outbound proxy.
+
+        `identity` replaces From, and is then the call's only caller ID."""
         with self.phones.changed:
             target = f"sip:{number}@{host or self.server}"
             dialog = LanDialog(self, f"lan{next(_serials)}", number,
                                f"<sip:{identity or f'{self.name}@{self.server}'}>;tag=caller", f"<{target}>")
             dialog.target, dialog.route = target, [f"<sip:{self.server};lr>"] * bool(host)
-            dialog.extra = f"P-Asserted-Identity: <sip:{caller_id or self.name}@{self.server}>\n{extra}"
+            asserted = "" if identity else f"P-Asserted-Identity: <sip:{caller_id or self.name}@{self.server}>\n"
+            dialog.extra = asserted + extra
             dialog.request("INVITE", body=self.phones.sdp(self), branch=dialog.id)
         return dialog
 
@@ -147,10 +150,11 @@ class LanParty(Party):
         dialog.remote = header(message, "To")
         if status < OK:
             return
-        if status not in CREDENTIALS and not dialog.status:
+        challenged = status in CREDENTIALS and dialog.cseq == 1  # A second challenge means that the password is wrong.
+        if not challenged and not dialog.status:
             dialog.set_status(status, message)
         dialog.request("ACK", branch=status != OK and dialog.id)
-        if status in CREDENTIALS:
+        if challenged:
             dialog.remote = dialog.remote.partition(";tag=")[0]
             dialog.request("INVITE", self.credentials(status, message, "INVITE", dialog.target), self.phones.sdp(self),
                            dialog.id)
