@@ -109,18 +109,8 @@ class ClusterTest(RestartTest):
     def heard(self):
         return re.findall(r"app_verbose.c: +heard (\S+) (\d+) (.*)\.$", self.rig.log(), re.M)
 
-    def assertAsteriskHeardAll(self):
-        eventually(lambda: len(self.heard()) == self.placed or time.sleep(0.5), 60, "the Asterisk's calls have ended")
-        counts = []
-        for uniqueid, extension, what in self.heard():
-            match = re.fullmatch(r"SUCCESS (\d+) FINAL (\d+) FINAL", what)
-            self.assertTrue(match, f"call {uniqueid} to {extension}: {what}")
-            counts += [(uniqueid, int(number)) for number in match.groups()]
-        self.assertEqual(sorted(number for _, number in counts), list(range(1, 2 * self.placed + 1)))
-        self.assertEqual(sorted(self.rig.said()), sorted(number for _, number in counts[1::2]))
-        self.assertLogged(self.machines[0], "pbx", counts)
-
-    def check_calls_survive(self, events):
+    def run_during_calls(self, events):
+        """Runs each event on each machine in turn. Returns the generators' held calls and new calls."""
         self.create_counters(self.machines[0])
         for machine in self.machines:
             eventually(lambda: (status := node_status(machine))["counters"] == COUNTERS
@@ -154,10 +144,9 @@ class ClusterTest(RestartTest):
         held_results = [call for generator in held for call in generator.calls()]
         print(f"{len(held_results)} waiting calls, {node_status(self.machines[-1])['counters']} counters; "
               f"the Asterisk had {PBX_CALLS * len(self.names)} waiting calls and {self.placed} in all")
-        self.assertAsteriskHeardAll()
+        eventually(lambda: len(self.heard()) == self.placed or time.sleep(0.5), 60, "the Asterisk's calls have ended")
         self.wait_healthy()
-        self.assertCallsIntact(self.machines[0], held_results + new_results)
-        self.assertLatencyBounded(new_results)
+        return held_results, new_results
 
 
 class Cluster(ClusterTest):
@@ -178,13 +167,28 @@ class Cluster(ClusterTest):
             restart(machine)
         self.wait_healthy()
 
+    def assertAsteriskHeardAll(self):
+        counts = []
+        for uniqueid, extension, what in self.heard():
+            match = re.fullmatch(r"SUCCESS (\d+) FINAL (\d+) FINAL", what)
+            self.assertTrue(match, f"call {uniqueid} to {extension}: {what}")
+            counts += [(uniqueid, int(number)) for number in match.groups()]
+        self.assertEqual(sorted(number for _, number in counts), list(range(1, 2 * self.placed + 1)))
+        self.assertEqual(sorted(self.rig.said()), sorted(number for _, number in counts[1::2]))
+        self.assertLogged(self.machines[0], "pbx", counts)
+
     def test_calls_survive_rolling_upgrades_restarts_and_killed_masters(self):
-        self.check_calls_survive(EVENTS)
+        held, new = self.run_during_calls(EVENTS)
+        self.assertAsteriskHeardAll()
+        self.assertCallsIntact(self.machines[0], held + new)
+        self.assertLatencyBounded(new)
 
 
 @pytest.mark.platform
 class ReleasedPair(ClusterTest):
-    """Two nodes of the package TALLY_RELEASED_DEB, which have joined by an invitation."""
+    """Two nodes of the package TALLY_RELEASED_DEB, which have joined by an invitation.
+
+    Only the first runs etcd, so numbers can be PROVISIONAL while it restarts."""
 
     names = NAMES[:2]
 
@@ -201,6 +205,17 @@ class ReleasedPair(ClusterTest):
         def releases():
             return {node_status(machine)["version"] for machine in self.machines}
         before, = releases()
-        self.check_calls_survive([upgrade])
+        held, new = self.run_during_calls([upgrade])
         after, = releases()
         self.assertNotEqual(after, before)
+        self.assertEqual([call for call in held + new if "error" in call][:5], [])
+        numbers = {counter: [call[counter] for call in held + new] for counter in ("begun", "ended")} | {"pbx": []}
+        for uniqueid, extension, what in self.heard():
+            self.assertRegex(what, r"^SUCCESS( \d+ (FINAL|PROVISIONAL)){2}$", f"call {uniqueid} to {extension}")
+            numbers["pbx"] += re.findall(r"(\d+) (\w+)", what)
+        for counter, results in numbers.items():
+            final = [number for number, status in results if status == "FINAL"]
+            print(f"{counter}: {len(results)} counts, of which {len(final)} were FINAL")
+            self.assertEqual(len(set(final)), len(final), "FINAL numbers are unique")
+            for machine in self.machines:
+                self.assertEqual(int(machine.sh(f"tallyctl get {counter}")), len(results))
