@@ -50,6 +50,8 @@ LEFT_OUT = (
     "test_merge.py::Obstacles::test_a_full_disk", "test_merge_history.py",
     "test_fetched_files.py", "test_history_fetch.py::AtRest", "test_history_fetch.py::GapsInACluster",
     "test_history_fetch_faults.py",
+    # This boots three machines for static-cluster.md. CI does so for cluster.md.
+    "test_static_cluster_docs.py",
     # Tests that build a release before 0.5.0
     "test_absent_member.py::AbsentMember::test_a_member_that_cannot_read",
     "test_downgrade.py::Downgrade::test_the_steps_for_0_2_0",
