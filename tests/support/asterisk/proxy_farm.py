@@ -61,7 +61,7 @@ def on_page(pattern):
 
 def edited_as_the_page_says(config):
     routes, hook = (block.text for block in blocks_of(PAGE) if block.kind == "kamailio")
-    modules = "".join(f'loadmodule "{name}.so"\n' for name in on_page(r"load the modules `(\w+)` and `(\w+)`"))
+    modules = "".join(f'loadmodule "{name}.so"\n' for name in on_page(r"Load the modules `(\w+)` and `(\w+)`"))
     call, reply_route = on_page(r"Add `(.*?)` to `(onreply_route.*?)`")
     successor, = on_page(r"put these lines \*\*before\*\* `(.*?)`")
     for old, new in (("\nrequest_route {", f"\n{modules}{routes}request_route {{"),
