@@ -3,9 +3,9 @@
 #
 #   sh tests/parts.sh NAME...
 #
-# NAME is a part, "prerequisites", or the tier "quick" or "rest". tests/run.sh calls this from the repository root and sets
-# TALLY_BUILD, TALLY_RESULTS, TALLY_LONG and TALLY_TIER. Test failures are recorded in TALLY_RESULTS and do not affect the
-# exit status.
+# NAME is a part, the tier "quick" or "rest", or the background job "prerequisites" or "released_includes". tests/run.sh calls
+# this from the repository root and sets TALLY_BUILD, TALLY_RESULTS, TALLY_LONG and TALLY_TIER. Test failures are recorded in
+# TALLY_RESULTS and do not affect the exit status.
 set -eu
 # shellcheck source=deploy/build_dir.sh
 . deploy/build_dir.sh
@@ -188,7 +188,14 @@ part_dialplans() { # the last release's Asterisk tests of outbound calls, with t
     build release server_test_programs || return 0
     [ "$(id -u)" -eq 0 ] || { skip dialplans "the Asterisk chroot needs root"; return; }
     install_asterisk || return 0
+    background 0 released_includes
+    includes=$!
     released_tests dialplans "$dialplan_jobs" asterisk
+    wait "$includes"
+}
+
+# released_includes: the tests of the part "dialplans" that use released include files. They need hardly any CPU time.
+released_includes() {
     released_tests dialplans-old-includes "$dialplan_jobs" old-includes
     released_tests dialplans-includes-0.5.0 "$dialplan_jobs" includes-0.5.0
 }
@@ -311,7 +318,7 @@ tier_rest() {
 for target; do
     case $target in
     quick | rest) "tier_$target" ;;
-    prerequisites) prerequisites ;;
+    prerequisites | released_includes) "$target" ;;
     *) "part_$target" ;;
     esac
 done
