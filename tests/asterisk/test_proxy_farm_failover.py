@@ -114,7 +114,7 @@ class ProxyFarmFailover(FarmTest):
     def test_a_call_waits_for_slow_asterisks_and_is_placed_once(self):
         self.send_signal(signal.SIGSTOP, 0, 1)
         call, abandoned = (self.phones[user].call(number_on("00")) for user in ("201", "202"))
-        time.sleep(0.5)
+        self.phones.wait(lambda: abandoned.is_proceeding, "the proxy has accepted the call")
         self.assertEqual(abandoned.hang_up().status, CANCELLED)
         time.sleep(3)  # By now, a probe of each Asterisk has timed out.
         self.send_signal(signal.SIGCONT, 0, 1)

@@ -24,6 +24,7 @@ class LanDialog(Dialog):
     """`target` and `route` are the dialog's remote target and route set. `extra` is added to each request."""
 
     target, route, extra = "", (), ""
+    is_proceeding = False  # The latest INVITE has had a provisional response, so it may be cancelled.
 
     def request(self, method, headers="", body="", branch=None):
         self.cseq += method not in ("ACK", "CANCEL")
@@ -148,7 +149,8 @@ class LanParty(Party):
         if header(message, "CSeq") != f"{dialog.cseq} INVITE" or (dialog.answered and status != OK):
             return
         dialog.remote = header(message, "To")
-        if status < OK:
+        dialog.is_proceeding = status < OK
+        if dialog.is_proceeding:
             return
         challenged = status in CREDENTIALS and dialog.cseq == 1  # A second challenge means that the password is wrong.
         if not challenged and not dialog.status:
