@@ -1,9 +1,9 @@
 #include "common/import/decode/file_type.h"
 
+#include <regex.h>
 #include <string.h>
 
 #include "common/base/minmax.h"
-#include "common/import/decode/sql.h"
 #include "common/text/slice.h"
 
 static const char
@@ -43,60 +43,89 @@ static const struct {
     {"'/", query},
 };
 
-/* Returns true for "<html>" or "<div class=...>", but not for "<sip:201@pbx>". */
-static bool starts_with_tag(struct slice text)
-{
-    size_t at = 1;
+struct pattern {
+    const char *text; /* a POSIX extended regular expression */
+    int flags;
+    bool is_compiled;
+    regex_t regex;
+};
 
-    if (text.len < 3 || text.at[0] != '<')
+/* A pattern stays compiled until the process ends. */
+static bool matches(struct pattern *p, const char *text)
+{
+    p->is_compiled = p->is_compiled || regcomp(&p->regex, p->text,
+                                               p->flags | REG_EXTENDED | REG_NOSUB) == 0;
+    return p->is_compiled && regexec(&p->regex, text, 0, NULL, 0) == 0;
+}
+
+/* ---- SQL ---- */
+
+#define GAP   "[[:space:]]+"
+#define SPACE "[[:space:]]*"
+/* A name such as calls, `call log` or [dbo].[calls]. */
+#define NAME  "(`[^`\n]*`|\"[^\"\n]*\"|\\[[^][]*]|[^[:space:](),;=`\"[])+"
+/* What may follow a verb. A tab would separate a key, such as "replace", from its value. */
+#define MODIFIERS \
+    "[ \r\n]" SPACE "((INTO|IGNORE|DELAYED|LOW_PRIORITY|OR|REPLACE|ALL)" GAP "){0,3}"
+/* A table's name, with or without a list of columns. */
+#define TABLE NAME "(" SPACE "\\([^()]*\\)" SPACE "|" GAP ")"
+
+/* Most keywords match only in uppercase, as tools write them, because "Merge lane using (old)"
+ * may be a key. No part may match further statements, or the search would take quadratic time. */
+static struct pattern statements[] = {
+    {.text = "^(INSERT|REPLACE)" MODIFIERS "INTO" GAP TABLE "VALUES" SPACE "\\(",
+     .flags = REG_ICASE},
+    {.text = "^INSERT" MODIFIERS TABLE "(VALUES" SPACE "\\(|SELECT|OVERRIDING)"},
+    {.text = "^(INSERT|UPDATE)" MODIFIERS NAME GAP "SET" GAP NAME SPACE "="},
+    {.text = "^UPDATE OR INSERT INTO"},
+    {.text = "^MERGE" MODIFIERS "(" NAME GAP "){1,3}USING" SPACE "\\("},
+    {.text = "^COPY " TABLE "FROM (stdin|STDIN)"},
+    {.text = "^CREATE TABLE (IF NOT EXISTS )?" NAME SPACE "\\(" SPACE NAME GAP NAME},
+};
+
+/* Returns true if the line starts with a number, or leaves a quoted cell open, whose
+ * further lines may have any text. */
+static bool is_list_row(struct slice line)
+{
+    size_t quotes = 0;
+
+    if (slice_starts_with(line, "--") || slice_starts_with(line, "#"))
         return false;
-    while (at < text.len &&
-           (((text.at[at] | 0x20) >= 'a' && (text.at[at] | 0x20) <= 'z') ||
-            text.at[at] == '_'))
-        at++;
-    return at > 1 && slice_span(slice_from(text, at), " >/\r\n123456") > 0;
+    for (size_t i = 0; i < line.len; i++)
+        quotes += line.at[i] == '"';
+    return quotes % 2 == 1 ||
+           slice_span(slice_from(line, slice_span(line, "\"")), SLICE_DIGITS "+") > 0;
 }
 
-static bool contains(struct slice text, const char *word)
+/* Returns true if a line starts a statement that defines or fills a table, and no row of a list
+ * precedes it. */
+static bool is_sql(const char *text)
 {
-    for (; text.len > 0; text = slice_from(text, 1))
-        if (slice_starts_with(text, word))
-            return true;
-    return false;
-}
+    while (*(text += strspn(text, " \t\r\n")) != '\0') {
+        const struct slice line = {text, strcspn(text, "\r\n")};
+        const bool is_comment = slice_starts_with(line, "/*");
 
-/* Phones and routers each have their own schema, but name their elements alike:
- * <YealinkIPPhoneDirectory>, <AddressBook>, <phonebooks>, <tbook>. */
-static bool is_phone_book(struct slice text)
-{
-    enum { SAMPLE = 4096 };
-    static const char *const words[] = {"phone", "book", "directory", "contact", "vcard"};
-
-    text.len = min_u64(text.len, SAMPLE);
-    while (slice_has_any(text, "<")) {
-        struct slice name;
-
-        text = slice_from(text, slice_find(text, "<") + 1);
-        name = (struct slice){text.at, slice_find(text, " \t\r\n<>")};
-        if (slice_equals(name, "html") || contains(name, "error"))
-            return false;
-        for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-            if (contains(name, words[i]))
+        for (size_t i = 0; i < sizeof statements / sizeof *statements; i++)
+            if (matches(&statements[i], text))
                 return true;
+        text = is_comment ? strstr(text, "*/") : text + line.len;
+        if (text == NULL || (!is_comment && is_list_row(line)))
+            return false;
     }
     return false;
 }
 
-static bool is_json(struct slice text)
-{
-    struct slice rest;
+/* ---- any file ---- */
 
-    if (slice_span(text, "{[") == 0)
-        return false;
-    rest = slice_from(text, 1);
-    rest = slice_from(rest, slice_span(rest, " \t\r\n"));
-    return slice_span(rest, "\"{[]}") > 0;
-}
+/* "<sip:201@pbx>" is no tag, and "[sales]" is no JSON. */
+static struct pattern markup = {.text = "^<([!?]|[a-z_]+[ >/\r\n1-6])",
+                                .flags = REG_ICASE},
+                      json = {.text = "^[[{]" SPACE "[][{}\"]"};
+/* Phones and routers each have their own schema, but name their elements alike:
+ * <YealinkIPPhoneDirectory>, <AddressBook>, <phonebooks>, <tbook>. */
+static struct pattern contacts = {.text = "<[^ <>]*(phone|book|directory|contact|vcard)",
+                                  .flags = REG_ICASE},
+                      error_page = {.text = "<(html|[^ <>]*error)", .flags = REG_ICASE};
 
 /* A single NUL byte is damage, which is reported for its line. */
 static bool is_binary(struct slice text)
@@ -111,6 +140,7 @@ static bool is_binary(struct slice text)
 
 const char *file_type_check(const char *text, size_t len)
 {
+    char sample[64 * 1024] = "";
     struct slice start = {text, len};
 
     if (slice_starts_with(start, "\xef\xbb\xbf"))
@@ -119,12 +149,13 @@ const char *file_type_check(const char *text, size_t len)
     for (size_t i = 0; i < sizeof signatures / sizeof *signatures; i++)
         if (slice_starts_with(start, signatures[i].prefix))
             return signatures[i].what;
-    if (slice_starts_with(start, "<!") || slice_starts_with(start, "<?") ||
-        starts_with_tag(start))
-        return is_phone_book(start) ? phone_book : download;
-    if (sql_is_script(start))
+    memcpy(sample, start.at, min_u64(start.len, sizeof sample - 1));
+    if (matches(&markup, sample))
+        return matches(&contacts, sample) && !matches(&error_page, sample) ? phone_book
+                                                                           : download;
+    if (is_sql(sample))
         return query;
-    if (is_json(start))
+    if (matches(&json, sample))
         return "JSON: import a CSV file. If it was downloaded, the server may have sent an "
                "error";
     return is_binary(start) ? "not a text file: export its contents as CSV in UTF-8"

@@ -1,5 +1,5 @@
 /* common/import/decode/file_type.h: Recognizes files that no import can read, such as
- * .xls workbooks, databases and web pages, by their first bytes. No I/O. */
+ * .xls workbooks, databases and web pages, by their first 64 KiB. No I/O. Not thread-safe. */
 #ifndef COMMON_IMPORT_DECODE_FILE_TYPE_H
 #define COMMON_IMPORT_DECODE_FILE_TYPE_H
 #include <stddef.h>
