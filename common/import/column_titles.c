@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/request/key_shape.h"
 #include "common/text/name.h"
 
 /* Words that occur in the title of a column of totals, or in an SQL expression used as
@@ -50,13 +51,6 @@ static bool has_word(const char *words, const char *word, size_t len)
     return false;
 }
 
-/* Returns true for a spreadsheet error value such as #VALUE!, #REF! or #NAME?. */
-static bool is_error_value(struct slice p)
-{
-    return p.len > 0 && p.at[0] == '#' &&
-           (p.at[p.len - 1] == '!' || p.at[p.len - 1] == '?');
-}
-
 /* Removes the first word from *text and returns it. It is empty if there is none. */
 static struct slice take_word(struct slice *text)
 {
@@ -83,7 +77,7 @@ bool column_titles_has_word(struct slice text, const char *words)
  * total, which must be reported rather than skipped. */
 bool column_titles_is_total(struct slice cell)
 {
-    return !slice_has_any(cell, SLICE_DIGITS) && !is_error_value(cell) &&
+    return !slice_has_any(cell, SLICE_DIGITS) && !key_shape_is_error_value(cell) &&
            column_titles_has_word(cell, title_words);
 }
 

@@ -1,11 +1,10 @@
 /* tests/fuzz/fuzz_totals_file.c: Fuzzes the file parser of `tallyctl import`. Each row
- * must have a valid name and total, be a sum row, or have a printable UTF-8 error
- * message. Line numbers must increase. */
+ * must have a valid name and total, be a sum row, or have an error and no name.
+ * Line numbers must increase. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/import/totals/totals_file.h"
-#include "common/text/utf8.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -18,11 +17,8 @@ static void check(const struct totals_file_row *row)
             abort();
         return;
     }
-    if (row->name[0] != '\0' || !utf8_valid(row->error))
+    if (row->name[0] != '\0')
         abort();
-    for (const char *at = row->error; *at != '\0'; at++)
-        if ((unsigned char)*at < ' ' || *at == 0x7f)
-            abort();
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

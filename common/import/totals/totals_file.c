@@ -4,36 +4,80 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/import/column_titles.h"
-#include "common/import/totals/name_and_total_cells.h"
-#include "common/text/name.h"
-#include "common/text/utf8.h"
+#include "common/text/decimal.h"
 
 enum { EXCERPT_MAX = 40 }; /* maximum bytes of input quoted in an error message */
 
-/* ---- characters ---- */
+struct cells {
+    struct slice name, total;
+    /* `total` contains a separator, so the line seems to have more than two columns */
+    bool extra_columns;
+    bool is_astdb; /* the line is output of Asterisk's "database show" */
+};
 
-static bool is_name_char(char c)
+/* `why` follows the cell in the message. Returns false. */
+static bool reject(struct totals_file_row *row, struct slice cell, const char *why)
 {
-    return name_valid(&c, 1);
+    const size_t len = text_cut(cell.at, cell.len, EXCERPT_MAX);
+
+    snprintf(row->error, sizeof row->error, "%.*s%s%s%s", (int)len, cell.at,
+             len < cell.len ? "..." : "", len > 0 ? " " : "", why);
+    row->name[0] = '\0';
+    return false;
 }
 
-/* Makes an excerpt of the input for an error message. It is truncated, and control
- * characters and invalid UTF-8 become '?', so that it is safe for terminals and JSON. */
-static void make_excerpt(struct slice p, char excerpt[EXCERPT_MAX + 4])
-{
-    size_t len = text_cut(p.at, p.len, EXCERPT_MAX);
-    bool is_utf8;
+/* ---- lines of a name and a total ---- */
 
-    memcpy(excerpt, p.at, len);
-    excerpt[len] = '\0';
-    is_utf8 = strlen(excerpt) == len && utf8_valid(excerpt);
-    for (size_t i = 0; i < len; i++)
-        if ((unsigned char)excerpt[i] < ' ' || excerpt[i] == 0x7f ||
-            (!is_utf8 && (unsigned char)excerpt[i] >= 0x80))
-            excerpt[i] = '?';
-    if (len < p.len)
-        memcpy(excerpt + len, "...", 4);
+/* Returns the offset of the first unquoted separator, or line.len if there is none. A colon is one
+ * only before whitespace or the end of the line, and is otherwise part of a name. */
+static size_t find_separator(struct slice line, const char *separators)
+{
+    bool quoted = false;
+
+    for (size_t i = 0; i < line.len; i++) {
+        const struct slice rest = slice_from(line, i + 1);
+
+        quoted ^= line.at[i] == '"';
+        if (!quoted && slice_has_any((struct slice){line.at + i, 1}, separators) &&
+            (line.at[i] != ':' || rest.len == 0 || slice_span(rest, " \t") > 0))
+            return i;
+    }
+    return line.len;
+}
+
+/* Inner quotes are not unescaped, because no valid name or total contains one. */
+static struct slice unquote(struct slice cell)
+{
+    cell = slice_trim(cell);
+    if (cell.len >= 2 && cell.at[0] == '"' && cell.at[cell.len - 1] == '"')
+        cell = slice_trim((struct slice){cell.at + 1, cell.len - 2});
+    return cell;
+}
+
+/* Splits at the first separator, or else at the last space. */
+static struct cells split_line(struct slice line)
+{
+    struct cells cells = {.is_astdb = true};
+    struct slice name = {line.at, find_separator(line, ",;\t:")},
+                 rest = slice_from(line, name.len);
+    /* Unless the line is comma-separated, a comma belongs to the total. */
+    const char *separators = slice_starts_with(rest, ",") ? ",;\t" : ";\t";
+
+    if (lines_split_astdb(line, &cells.name, &cells.total))
+        return cells;
+    if (rest.len == 0 && slice_has_any(line = slice_trim(line), " "))
+        name = (struct slice){
+            line.at, (size_t)((char *)memrchr(line.at, ' ', line.len) - line.at)};
+    rest = name.len < line.len ? slice_from(line, name.len + 1) : rest;
+    /* Spreadsheets write empty cells after the total. */
+    while (rest.len > 0 && slice_has_any(slice_from(rest, rest.len - 1), " \t,;"))
+        rest.len--;
+    name = unquote(name);
+    name.len -= name.len > 1 && name.at[name.len - 1] == ':';
+    rest = slice_trim(rest);
+    return (struct cells){.name = slice_trim(name),
+                          .total = unquote(rest),
+                          .extra_columns = find_separator(rest, separators) < rest.len};
 }
 
 /* ---- names ---- */
@@ -45,7 +89,7 @@ static void suggest_name(struct slice p, char name[NAME_MAX_BYTES + 1])
     size_t len = 0;
 
     for (size_t i = 0; i < p.len && len < NAME_MAX_BYTES; i++)
-        if (is_name_char(p.at[i]))
+        if (name_valid(p.at + i, 1))
             name[len++] = p.at[i];
         else if (len > 0 && name[len - 1] != '-')
             name[len++] = '-';
@@ -54,19 +98,12 @@ static void suggest_name(struct slice p, char name[NAME_MAX_BYTES + 1])
     name[len] = '\0';
 }
 
-static bool ends_with_key_separator(struct slice p)
-{
-    return p.len > 0 && (p.at[p.len - 1] == '/' || p.at[p.len - 1] == ':');
-}
-
 static bool convert_name(struct slice p, char name[NAME_MAX_BYTES + 1])
 {
     /* An apostrophe keeps a spreadsheet from taking the name for a formula or number. */
-    if (p.len > 0 && (p.at[0] == '/' || p.at[0] == ':' || p.at[0] == '\'')) {
-        p.at++;
-        p.len--;
-    }
-    if (p.len > NAME_MAX_BYTES || ends_with_key_separator(p))
+    p = slice_from(p, slice_span(p, "/:'") > 0);
+    if (p.len == 0 || p.len > NAME_MAX_BYTES ||
+        slice_has_any(slice_from(p, p.len - 1), "/:"))
         return false;
     for (size_t i = 0; i < p.len; i++)
         if (p.at[i] == '/' || p.at[i] == ':')
@@ -77,24 +114,20 @@ static bool convert_name(struct slice p, char name[NAME_MAX_BYTES + 1])
     return name_valid(name, p.len);
 }
 
-static void set_row_name(struct slice p, struct totals_file_row *row)
+static bool set_row_name(struct slice p, struct totals_file_row *row)
 {
-    char excerpt[EXCERPT_MAX + 4], suggestion[NAME_MAX_BYTES + 1];
+    char suggestion[NAME_MAX_BYTES + 1], why[NAME_MAX_BYTES + 64];
 
     if (convert_name(p, row->name))
-        return;
-    row->name[0] = '\0';
-    make_excerpt(p, excerpt);
-    suggest_name(p, suggestion);
+        return true;
     if (p.len == 0)
-        snprintf(row->error, sizeof row->error, "the name is missing");
-    else if (suggestion[0] == '\0' || p.len > NAME_MAX_BYTES)
-        snprintf(row->error, sizeof row->error,
-                 "%s is not a valid counter name: use 1 to 64 letters, digits and ._-",
-                 excerpt);
-    else
-        snprintf(row->error, sizeof row->error, "%s is not a valid counter name: try %s",
-                 excerpt, suggestion);
+        return reject(row, p, "the name is missing");
+    suggest_name(p, suggestion);
+    if (suggestion[0] == '\0' || p.len > NAME_MAX_BYTES)
+        return reject(row, p,
+                      "is not a valid counter name: use 1 to 64 letters, digits and ._-");
+    snprintf(why, sizeof why, "is not a valid counter name: try %s", suggestion);
+    return reject(row, p, why);
 }
 
 /* ---- totals ---- */
@@ -103,44 +136,18 @@ static void set_row_name(struct slice p, struct totals_file_row *row)
  * locale, such a separator marks thousands or decimals. */
 static bool is_grouped(struct slice p)
 {
-    size_t digits = 0, groups = 0;
+    const size_t first = slice_span(p, SLICE_DIGITS);
+    struct slice rest = slice_from(p, first);
 
-    for (size_t i = 0; i < p.len; i++)
-        if (is_digit(p.at[i])) {
-            digits++;
-        } else if (strchr(",.' ", p.at[i]) != NULL && p.at[i] != '\0' && digits > 0 &&
-                   (groups == 0 ? digits <= 3 : digits == 3)) {
-            groups++;
-            digits = 0;
-        } else {
-            return false;
-        }
-    return groups > 0 && digits == 3;
-}
-
-/* Parses the digits of `p` as one number, skipping all other characters. Returns false if
- * it exceeds 2^62. */
-static bool parse_digits(struct slice p, int64_t *total)
-{
-    const int64_t max = (int64_t)1 << 62;
-
-    *total = 0;
-    for (size_t i = 0; i < p.len; i++) {
-        if (!is_digit(p.at[i]))
-            continue;
-        if (*total > (max - (p.at[i] - '0')) / 10)
-            return false;
-        *total = *total * 10 + (p.at[i] - '0');
-    }
-    return true;
+    while (slice_span(rest, ",.' ") == 1 &&
+           slice_span(slice_from(rest, 1), SLICE_DIGITS) == 3)
+        rest = slice_from(rest, 4);
+    return first >= 1 && first <= 3 && first < p.len && rest.len == 0;
 }
 
 static bool is_all_digits(struct slice p)
 {
-    for (size_t i = 0; i < p.len; i++)
-        if (!is_digit(p.at[i]))
-            return false;
-    return p.len > 0;
+    return p.len > 0 && slice_span(p, SLICE_DIGITS) == p.len;
 }
 
 /* Strips an all-zero fraction, as in 1042,00 or the 1042.000000 that Asterisk's MATH()
@@ -168,11 +175,21 @@ static bool drop_decimals(struct slice *p)
 static bool parse_total(const struct cells *cells, int64_t *total)
 {
     struct slice p = cells->total;
+    char digits[CSV_CELL_MAX];
+    size_t len = 0;
+    uint64_t number;
 
-    if (!is_all_digits(p) &&
-        (cells->extra_columns || is_grouped(p) || !drop_decimals(&p)))
+    if (p.len > sizeof digits ||
+        (!is_all_digits(p) &&
+         (cells->extra_columns || is_grouped(p) || !drop_decimals(&p))))
         return false;
-    return parse_digits(p, total);
+    for (size_t i = 0; i < p.len; i++)
+        if (is_digit(p.at[i]))
+            digits[len++] = p.at[i];
+    if (!decimal_parse(digits, len, UINT64_C(1) << 62, &number))
+        return false;
+    *total = (int64_t)number;
+    return true;
 }
 
 /* Returns true if the name ends in a colon and digits. "tickets:1042" is ambiguous: it
@@ -186,86 +203,46 @@ static bool may_hold_total(struct slice name)
     return at < name.len && at > 0 && name.at[at - 1] == ':';
 }
 
-static void reject_missing_total(struct slice name, struct totals_file_row *row)
-{
-    char excerpt[EXCERPT_MAX + 4];
-
-    make_excerpt(name, excerpt);
-    if (may_hold_total(name))
-        snprintf(row->error, sizeof row->error,
-                 "%s may be a name without a total: separate name and total with a comma",
-                 excerpt);
-    else
-        snprintf(row->error, sizeof row->error, "the total is missing");
-}
-
-static void set_row_total(const struct cells *cells, struct totals_file_row *row)
+static bool set_row_total(const struct cells *cells, struct totals_file_row *row)
 {
     const struct slice p = cells->total;
-    char excerpt[EXCERPT_MAX + 4];
 
     if (parse_total(cells, &row->total))
-        return;
-    row->total = 0;
-    make_excerpt(p, excerpt);
+        return true;
+    if (p.len == 0 && may_hold_total(cells->name))
+        return reject(
+            row, cells->name,
+            "may be a name without a total: separate name and total with a comma");
+    if (p.len == 0)
+        return reject(row, p, "the total is missing");
     if (is_grouped(p))
-        snprintf(row->error, sizeof row->error,
-                 "%s is ambiguous (thousands or decimals): write the total with "
-                 "digits only",
-                 excerpt);
-    else if (cells->extra_columns)
-        snprintf(row->error, sizeof row->error,
-                 "%s spans several columns: expected only a name and a total", excerpt);
-    else
-        snprintf(row->error, sizeof row->error,
-                 "%s is not a valid total: expected an integer from 0 to 2^62", excerpt);
+        return reject(
+            row, p,
+            "is ambiguous (thousands or decimals): write the total with digits only");
+    if (cells->extra_columns)
+        return reject(row, p, "spans several columns: expected only a name and a total");
+    return reject(row, p, "is not a valid total: expected an integer from 0 to 2^62");
 }
 
 /* ---- rows ---- */
 
-/* Returns true for "Value: 1042" or "value: 1042", the output of Asterisk's "database
- * get" and "database query", which omits the key. */
-static bool is_nameless(struct slice line)
+/* Returns false at the end of the file. */
+static bool next_cells(struct totals_file *t, struct cells *cells)
 {
-    line = slice_trim(line);
-    return line.len > 6 && (line.at[0] == 'V' || line.at[0] == 'v') &&
-           memcmp(line.at + 1, "alue: ", 6) == 0;
-}
-
-static void fill_row(const struct cells *cells, struct totals_file_row *row)
-{
-    set_row_name(cells->name, row);
-    if (row->error[0] == '\0' && cells->total.len == 0)
-        reject_missing_total(cells->name, row);
-    else if (row->error[0] == '\0')
-        set_row_total(cells, row);
-    if (row->error[0] != '\0')
-        row->name[0] = '\0';
-}
-
-/* Advances to the next data line, skipping the header.
- * Returns false at the end of the file. */
-static bool next_data_line(struct totals_file *t, struct slice *line, struct cells *cells)
-{
-    if (t->separator != '\0' && csv_next(&t->lines, t->separator, &t->row)) {
-        *line = t->row.raw;
-        *cells = (struct cells){.name = csv_cell(&t->row, t->name_column),
-                                .total = csv_cell(&t->row, t->total_column),
-                                .extra_columns = t->row.used > t->width};
-        if (cells->extra_columns)
-            cells->total = *line;
+    if (t->separator == '\0') {
+        if (!lines_next(&t->lines, &t->row.raw))
+            return false;
+        *cells = split_line(t->row.raw);
         return true;
     }
-    while (lines_next(&t->lines, line)) {
-        bool first = !t->past_first_line;
-
-        t->past_first_line = true;
-        *cells = cells_split(*line);
-        if (!first || cells->is_astdb || !column_titles_is_total(cells->total))
-            return true;
-        t->header_line = t->lines.number;
-    }
-    return false;
+    if (!csv_next(&t->lines, t->separator, &t->row))
+        return false;
+    *cells = (struct cells){.name = csv_cell(&t->row, t->name_column),
+                            .total = csv_cell(&t->row, t->total_column),
+                            .extra_columns = t->row.used > t->width};
+    if (cells->extra_columns)
+        cells->total = t->row.raw;
+    return true;
 }
 
 /* ---- sum rows ---- */
@@ -379,11 +356,24 @@ static void skip_headings(struct totals_file *t, struct survey *s)
             break;
         headings++;
     }
-    for (size_t i = 1; i < row.used; i++)
+    for (size_t i = 0; i < row.used; i++)
         has_total |= column_titles_is_total(row.cell[i]);
     if (headings > 0 && has_total && !slice_has_any(row.raw, SLICE_DIGITS)) {
         t->lines = before;
         survey_begin(s, before, s->options);
+    }
+}
+
+/* Skips the header of the plain format. */
+static void skip_header(struct totals_file *t)
+{
+    struct lines ahead = t->lines;
+    struct slice line;
+
+    if (lines_next(&ahead, &line) && !split_line(line).is_astdb &&
+        column_titles_is_total(split_line(line).total)) {
+        t->lines = ahead;
+        t->header_line = ahead.number;
     }
 }
 
@@ -418,8 +408,10 @@ static bool choose_columns(struct totals_file *t, const struct import_options *o
         !survey_resolve(&s, "value-column", options->value, 1, &total, refusal))
         return false;
     find_best(&s, rank_as_total, name.at[0], &total);
-    if (!has_option && (total.count == 0 || s.header.filled < 2 || is_plain(&s)))
+    if (!has_option && (total.count == 0 || s.header.filled < 2 || is_plain(&s))) {
+        skip_header(t);
         return true;
+    }
     find_best(&s, rank_as_name, total.at[0], &name);
     if (total.count > 1)
         return survey_ask(refusal, "value-column", "totals", &total);
@@ -443,9 +435,8 @@ static void sum_all_rows(struct totals_file *t)
 {
     struct totals_file ahead = *t;
     struct cells cells;
-    struct slice line;
 
-    while (next_data_line(&ahead, &line, &cells))
+    while (next_cells(&ahead, &cells))
         if (!may_be_sum(&cells))
             add_total(&t->all, &cells);
 }
@@ -464,18 +455,18 @@ bool totals_file_init(struct totals_file *t, const char *text, size_t len,
 bool totals_file_next(struct totals_file *t, struct totals_file_row *row)
 {
     struct cells cells;
-    struct slice line;
 
-    if (!next_data_line(t, &line, &cells))
+    if (!next_cells(t, &cells))
         return false;
     *row = (struct totals_file_row){.line = t->lines.number};
     if (t->row.error != NULL)
         snprintf(row->error, sizeof row->error, "%s", t->row.error);
-    else if (is_nameless(line))
+    else if (slice_starts_with(slice_trim(t->row.raw),
+                               "Value: ")) /* of "database get" or "query" */
         snprintf(row->error, sizeof row->error,
                  "this Asterisk output does not include the key: use \"database show\"");
-    else
-        fill_row(&cells, row);
+    else if (set_row_name(cells.name, row))
+        (void)set_row_total(&cells, row);
     if (may_be_sum(&cells))
         classify_sum_row(t, &cells, row);
     else

@@ -32,7 +32,6 @@ struct totals_file {
     char separator; /* of a table whose columns were chosen; else 0 */
     size_t name_column, total_column, width;
     struct csv_row row;
-    bool past_first_line; /* a non-empty line has been read, so no header can follow */
     unsigned header_line; /* line number of the header; 0 if there is none */
     /* sums of all counter rows, and of those since the previous sum row */
     struct totals_file_sum all, subtotal;
@@ -46,7 +45,7 @@ struct totals_file_row {
     bool is_sum;
     /* the row is a counter, although its name looks like the label of a sum */
     bool named_like_sum;
-    char error[200]; /* why the row is rejected, in UTF-8; "" if it is accepted */
+    char error[200]; /* why the row is rejected, or ""; may quote the file */
 };
 
 /* Starts parsing `text`, which must remain valid until parsing ends. Fails if the

@@ -10,6 +10,7 @@
 #include "common/import/totals/totals_file.h"
 #include "replica/ctl/cmd/import/import.h"
 #include "replica/ctl/lib/input/read_file.h"
+#include "replica/output/json_text.h"
 
 /* ---- input ---- */
 
@@ -144,7 +145,7 @@ static void print_json(const struct import_entry *e)
     if (e->name[0] != '\0')
         json_object_set_new(json, "name", json_string(e->name));
     if (e->error != NULL) {
-        json_object_set_new(json, "error", json_string(e->error));
+        json_object_set_new(json, "error", json_of_bytes(e->error, strlen(e->error)));
     } else {
         json_object_set_new(json, "was", json_integer(e->old_total));
         json_object_set_new(json, "total", json_integer(e->new_total));
@@ -170,15 +171,17 @@ static void print_sum(const struct ctl *ctl, const struct import_entry *e)
 
 static void print_text(const struct import_entry *e)
 {
-    if (e->error != NULL)
-        printf("line %u is refused: %s\n", e->line, e->error);
-    else
-        printf("%-40s %18" PRId64 " %18" PRId64 "%s\n", e->name, e->old_total,
-               e->new_total,
-               e->old_total > e->target    ? "  already higher"
-               : e->old_total == e->target ? "  already equal"
-               : e->named_like_sum         ? "  not a sum of other lines"
-                                           : "");
+    if (e->error != NULL) {
+        printf("line %u is refused: ", e->line);
+        ctl_print_text(e->error, strlen(e->error));
+        putchar('\n');
+        return;
+    }
+    printf("%-40s %18" PRId64 " %18" PRId64 "%s\n", e->name, e->old_total, e->new_total,
+           e->old_total > e->target    ? "  already higher"
+           : e->old_total == e->target ? "  already equal"
+           : e->named_like_sum         ? "  not a sum of other lines"
+                                       : "");
 }
 
 static void print_summary(const struct import *import, size_t changed, size_t unchanged,

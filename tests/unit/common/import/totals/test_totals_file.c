@@ -145,6 +145,7 @@ Test(totals_file, titles_or_options_choose_the_columns)
 {
     expect_rows("total,name\n7,a\n", "2 a 7|");
     expect_rows("total,counter\n7,a\n", "2 a 7|");
+    expect_rows("Counters 2026\ntotal,queue\n7,a\n", "3 a 7|");
     expect_rows("number,count\n201,7\n", "2 201 7|");
     expect_rows("id;name;value;remark\n1;a;7;\"x;y\"\n2;b;8,00\n;Total;15\n",
                 "2 a 7|3 b 8|4= Total 15|");
@@ -259,7 +260,7 @@ Test(totals_file, an_invalid_name_is_rejected_with_a_suggestion)
                 "1! my tickets is not a valid counter name: try my-tickets|");
     expect_rows("/cid/+49 (0)30,1\n",
                 "1! /cid/+49 (0)30 is not a valid counter name: try cid-49-0-30|");
-    expect_rows("M\374ller,1\n", "1! M?ller is not a valid counter name: try M-ller|");
+    expect_rows("M\374ller,1\n", "1! M\374ller is not a valid counter name: try M-ller|");
     expect_rows(
         "\"\303\274\",1\n",
         "1! \303\274 is not a valid counter name: use 1 to 64 letters, digits and ._-|");
