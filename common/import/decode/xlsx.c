@@ -61,7 +61,8 @@ static void on_workbook_link(void *arg, const char *name, const char **attribute
     if (strcmp(name, "Relationship") != 0)
         return;
     if (++book->relationships > RELATIONSHIPS_MAX)
-        book->archive.error = XML_ARCHIVE_TOO_MANY_PARTS;
+        book->archive.error =
+            "too large: a workbook may refer to 10000 parts" XML_ARCHIVE_ADVICE;
     else if (has_type(attributes, "sharedStrings"))
         resolve_target(book, attributes, book->strings);
     else if (has_type(attributes, "styles"))
@@ -80,8 +81,10 @@ static void add_sheet(struct workbook *book, const char **attributes)
 
     if (sheets->count == SHEETS_MAX ||
         !ARRAY_RESERVE(sheets->at, sheets->count, sheets->capacity)) {
-        book->archive.error = sheets->count == SHEETS_MAX ? XML_ARCHIVE_TOO_MANY_SHEETS
-                                                          : XML_ARCHIVE_NO_MEMORY;
+        book->archive.error =
+            sheets->count == SHEETS_MAX
+                ? "too large: a workbook may have 1000 sheets" XML_ARCHIVE_ADVICE
+                : xml_archive_no_memory;
         return;
     }
     sheet = &sheets->at[sheets->count++];
@@ -106,7 +109,7 @@ static void on_workbook(void *arg, const char *name, const char **attributes)
 static void find_sheets(struct workbook *book)
 {
     static const char package_links[] = "_rels/.rels";
-    char links[PATH_SIZE + sizeof package_links];
+    char links[2 * PATH_SIZE + sizeof package_links];
     const char *slash;
 
     if (xml_archive_has(&book->archive, package_links))
@@ -118,10 +121,8 @@ static void find_sheets(struct workbook *book)
                       &(struct xml_handlers){.start = on_workbook}, book);
     slash = strrchr(book->path, '/');
     book->directory_len = slash != NULL ? (size_t)(slash + 1 - book->path) : 0;
-    memcpy(links, book->path, book->directory_len);
-    stpcpy(stpcpy(stpcpy(links + book->directory_len, "_rels/"),
-                  book->path + book->directory_len),
-           ".rels");
+    snprintf(links, sizeof links, "%.*s_rels/%s.rels", (int)book->directory_len,
+             book->path, book->path + book->directory_len);
     if (book->sheets->count > 0)
         xml_archive_parse(&book->archive, links,
                           &(struct xml_handlers){.start = on_workbook_link}, book);
@@ -182,36 +183,6 @@ void xlsx_list_sheets(const struct xlsx_sheets *sheets, char *text, size_t size)
                                 i + 1, sheets->at[i].name);
 }
 
-/* Returns a phrase that follows "the file is". It may be in sheets->error. */
-static const char *describe_error(enum xml_archive_error error,
-                                  struct xlsx_sheets *sheets)
-{
-    static const struct {
-        const char *what;
-        int limit;
-        const char *unit;
-    } limits[] = {
-        [XML_ARCHIVE_TOO_LARGE] = {"too large: a workbook may unpack to",
-                                   XML_ARCHIVE_UNPACKED_MAX >> 20, "MiB"},
-        [XML_ARCHIVE_TOO_COMPLEX] =
-            {"damaged or too complex: the parser of its XML may use",
-             XML_ARCHIVE_PARSER_MEMORY_MAX >> 20, "MiB"},
-        [XML_ARCHIVE_TOO_MANY_SHEETS] = {"too large: a workbook may have", SHEETS_MAX,
-                                         "sheets"},
-        [XML_ARCHIVE_TOO_MANY_PARTS] = {"too large: a workbook may refer to",
-                                        RELATIONSHIPS_MAX, "parts"},
-    };
-
-    if (error == XML_ARCHIVE_DAMAGED)
-        return "a damaged or truncated workbook or archive: save or download it again";
-    if (error == XML_ARCHIVE_NO_MEMORY)
-        return "too large for the available memory: save the sheet as CSV, and import that";
-    snprintf(sheets->error, sizeof sheets->error,
-             "%s %d %s. Save the sheet as CSV, and import that", limits[error].what,
-             limits[error].limit, limits[error].unit);
-    return sheets->error;
-}
-
 const char *xlsx_to_csv(struct slice bytes, const char *choice,
                         struct xlsx_sheets *sheets, struct text_buffer *csv)
 {
@@ -222,8 +193,8 @@ const char *xlsx_to_csv(struct slice bytes, const char *choice,
     find_sheets(&book);
     convert_sheet(&book, choice, csv);
     xml_archive_close(&book.archive);
-    if (book.archive.error != XML_ARCHIVE_OK)
-        return describe_error(book.archive.error, sheets);
+    if (book.archive.error != NULL)
+        return book.archive.error;
     if (sheets->count == 0)
         return "an archive, or a workbook in a format such as .ods: unpack it, or save it "
                "as .xlsx or CSV";

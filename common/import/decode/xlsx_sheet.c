@@ -67,9 +67,9 @@ static size_t number_attribute(const char **attributes, const char *name)
 }
 
 /* Returns the error for an addition to `buffer` that has failed. */
-static enum xml_archive_error error_of(const struct text_buffer *buffer)
+static const char *error_of(const struct text_buffer *buffer)
 {
-    return buffer->is_full ? XML_ARCHIVE_TOO_LARGE : XML_ARCHIVE_NO_MEMORY;
+    return buffer->is_full ? xml_archive_too_large : xml_archive_no_memory;
 }
 
 static void add_string(struct xlsx_sheet_reader *r, struct string_table *table,
@@ -184,7 +184,7 @@ static void on_style_start(void *arg, const char *name, const char **attributes)
             strndup(xml_archive_attribute(attributes, "formatCode"), FORMAT_CODE_MAX);
         r->custom_end = max_u64(r->custom_end, id + 1);
         if (r->custom_format[id] == NULL)
-            r->archive->error = XML_ARCHIVE_NO_MEMORY;
+            r->archive->error = xml_archive_no_memory;
     } else if (r->in_cell_styles && is(name, "xf")) {
         add_string(r, &r->styles,
                    custom != NULL ? custom : xlsx_number_builtin_format(id));
@@ -255,7 +255,7 @@ static void end_cell(struct xlsx_sheet_reader *r)
     const char *value = cell_value(r, number);
 
     if (value == NULL)
-        r->archive->error = XML_ARCHIVE_DAMAGED;
+        r->archive->error = xml_archive_damaged;
     if (value == NULL || *value == '\0')
         return;
     if (r->row > r->line) {
@@ -329,7 +329,7 @@ struct xlsx_sheet_reader *xlsx_sheet_open(struct xml_archive *archive,
     struct xlsx_sheet_reader *r = calloc(1, sizeof *r);
 
     if (r == NULL) {
-        archive->error = XML_ARCHIVE_NO_MEMORY;
+        archive->error = xml_archive_no_memory;
         return NULL;
     }
     r->archive = archive;
@@ -353,7 +353,7 @@ void xlsx_sheet_read(struct xlsx_sheet_reader *r, const char *path,
     r->line = 1;
     xml_archive_parse(r->archive, path, &handlers, r);
     r->csv = NULL;
-    if (r->archive->error == XML_ARCHIVE_OK)
+    if (r->archive->error == NULL)
         pad_rows((struct slice){rows.text, rows.len},
                  min_u64(r->width, max_u64(PADDED_COLUMNS, PADDING_BYTES / r->line)),
                  csv);

@@ -6,7 +6,16 @@
 #include <string.h>
 #include <zip.h>
 
-enum { CHUNK_BYTES = 64 * 1024, PARSER_MEMORY_MAX = XML_ARCHIVE_PARSER_MEMORY_MAX };
+enum { CHUNK_BYTES = 64 * 1024, PARSER_MEMORY_MAX = 4 * 1024 * 1024 };
+
+const char xml_archive_damaged[] =
+    "a damaged or truncated workbook or archive: save or download it again";
+const char xml_archive_too_large[] =
+    "too large: a workbook may unpack to 256 MiB" XML_ARCHIVE_ADVICE;
+const char xml_archive_no_memory[] =
+    "too large for the available memory" XML_ARCHIVE_ADVICE;
+static const char too_complex[] =
+    "damaged or too complex: the parser of its XML may use 4 MiB" XML_ARCHIVE_ADVICE;
 
 struct parse {
     struct xml_archive *archive;
@@ -114,7 +123,7 @@ static bool parse_file(struct parse *p, zip_file_t *file, uint64_t size)
             XML_Parse(p->parser, chunk, (int)len, len == 0) != XML_STATUS_OK)
             return false;
         size -= (uint64_t)len;
-    } while (len > 0 && p->archive->error == XML_ARCHIVE_OK);
+    } while (len > 0 && p->archive->error == NULL);
     return true;
 }
 
@@ -128,7 +137,7 @@ void xml_archive_open(struct xml_archive *archive, struct slice bytes)
         .zip = source != NULL ? zip_open_from_source(source, ZIP_RDONLY, NULL) : NULL};
     if (archive->zip == NULL) {
         zip_source_free(source);
-        archive->error = XML_ARCHIVE_DAMAGED;
+        archive->error = xml_archive_damaged;
     }
 }
 
@@ -147,14 +156,14 @@ void xml_archive_parse(struct xml_archive *archive, const char *path,
     zip_file_t *file;
     zip_stat_t entry;
 
-    if (archive->error != XML_ARCHIVE_OK)
+    if (archive->error != NULL)
         return;
     if (zip_stat(archive->zip, path, ZIP_FL_NOCASE, &entry) != 0) {
-        archive->error = XML_ARCHIVE_DAMAGED;
+        archive->error = xml_archive_damaged;
         return;
     }
     if (entry.size > XML_ARCHIVE_UNPACKED_MAX - archive->unpacked) {
-        archive->error = XML_ARCHIVE_TOO_LARGE;
+        archive->error = xml_archive_too_large;
         return;
     }
     archive->unpacked += entry.size;
@@ -163,8 +172,8 @@ void xml_archive_parse(struct xml_archive *archive, const char *path,
     if (file == NULL || p.parser == NULL || !parse_file(&p, file, entry.size))
         archive->error =
             p.parser != NULL && XML_GetErrorCode(p.parser) == XML_ERROR_NO_MEMORY
-                ? XML_ARCHIVE_TOO_COMPLEX
-                : XML_ARCHIVE_DAMAGED;
+                ? too_complex
+                : xml_archive_damaged;
     XML_ParserFree(p.parser);
     if (file != NULL)
         zip_fclose(file);

@@ -9,23 +9,15 @@
 /* Limits the unpacked bytes of all the files that are parsed. */
 enum { XML_ARCHIVE_UNPACKED_MAX = 256 * 1024 * 1024 };
 
-/* Limits the memory of the XML parser, in bytes. */
-enum { XML_ARCHIVE_PARSER_MEMORY_MAX = 4 * 1024 * 1024 };
-
-enum xml_archive_error {
-    XML_ARCHIVE_OK,
-    XML_ARCHIVE_DAMAGED,
-    XML_ARCHIVE_TOO_LARGE,   /* exceeds XML_ARCHIVE_UNPACKED_MAX */
-    XML_ARCHIVE_TOO_COMPLEX, /* exceeds XML_ARCHIVE_PARSER_MEMORY_MAX */
-    XML_ARCHIVE_TOO_MANY_SHEETS,
-    XML_ARCHIVE_TOO_MANY_PARTS,
-    XML_ARCHIVE_NO_MEMORY,
-};
+#define XML_ARCHIVE_ADVICE ". Save the sheet as CSV, and import that"
+extern const char xml_archive_damaged[], xml_archive_too_large[], xml_archive_no_memory[];
 
 struct xml_archive {
     struct zip *zip;
     uint64_t unpacked;
-    enum xml_archive_error error; /* A handler may set it, which ends all parsing. */
+    /* NULL, or a static phrase that follows "the file is". A handler may set it, which ends all
+     * parsing. */
+    const char *error;
 };
 
 /* Element names come without their namespace prefix. `end` and `text` may be NULL. */
@@ -38,7 +30,7 @@ struct xml_handlers {
 /* `bytes` must remain valid until xml_archive_close(), which is due even after an error. */
 void xml_archive_open(struct xml_archive *archive, struct slice bytes);
 bool xml_archive_has(const struct xml_archive *archive, const char *path);
-/* Does nothing after an error. A missing file is XML_ARCHIVE_DAMAGED. */
+/* Does nothing after an error. A missing file counts as damage. */
 void xml_archive_parse(struct xml_archive *archive, const char *path,
                        const struct xml_handlers *handlers, void *arg);
 void xml_archive_close(struct xml_archive *archive);
