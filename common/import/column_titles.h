@@ -4,7 +4,7 @@
 #define COMMON_IMPORT_COLUMN_TITLES_H
 #include <stdbool.h>
 
-#include "common/import/lines.h"
+#include "common/import/decode/lines.h"
 
 /* What a title says about its column in a list of notes. */
 enum column_title {

@@ -3,7 +3,7 @@
  * Source: RFC 4180. */
 #ifndef COMMON_IMPORT_CSV_H
 #define COMMON_IMPORT_CSV_H
-#include "common/import/lines.h"
+#include "common/import/decode/lines.h"
 
 enum {
     /* A cell is cut to this many bytes, which is still too long for any value, and for any

@@ -1,17 +1,16 @@
 #include "common/import/decode/vcard.h"
 
-#include <ctype.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/import/decode/encoding.h"
+#include "common/import/decode/lines.h"
 #include "common/text/name.h"
 #include "common/text/utf8.h"
 
 struct reader {
-    struct slice rest;
-    size_t line; /* number of lines read */
+    struct lines lines;
     bool is_2_1; /* the last VERSION was 2.1 */
     struct slice encoding;
 };
@@ -39,14 +38,15 @@ static size_t line_break_len(struct slice text)
     return slice_starts_with(text, "\n") || slice_starts_with(text, "\r");
 }
 
-static struct slice read_line(struct reader *r)
+/* Returns true if the next line belongs to the same property as the line `last`. Android may end a
+ * quoted-printable value with a soft line break. */
+static bool continues(const struct reader *r, const struct property *p, struct slice last)
 {
-    const struct slice line = {r->rest.at, slice_find(r->rest, "\r\n")};
+    const struct slice rest = {r->lines.at, (size_t)(r->lines.end - r->lines.at)};
 
-    r->rest = slice_from(r->rest, line.len);
-    r->rest = slice_from(r->rest, line_break_len(r->rest));
-    r->line++;
-    return line;
+    return slice_span(rest, " \t") > 0 ||
+           (rest.len > 0 && p->quoted_printable && last.len > 0 &&
+            last.at[last.len - 1] == '=' && !slice_starts_with(rest, "END:VCARD"));
 }
 
 static void read_parameter(struct slice text, struct property *p)
@@ -83,18 +83,13 @@ static bool read_property(struct reader *r, struct property *p)
 {
     struct slice text, last;
 
-    if (r->rest.len == 0)
+    if (r->lines.at == r->lines.end)
         return false;
-    text = last = read_line(r);
-    if (slice_starts_with(text, "\xef\xbb\xbf"))
-        text = slice_from(text, 3);
-    p->line = r->line;
+    text = last = lines_read(&r->lines);
+    p->line = r->lines.number;
     split_property(text, p);
-    /* Android may end a quoted-printable value with a soft line break. */
-    while (text.len > 0 && r->rest.len > 0 && !slice_starts_with(r->rest, "END:VCARD") &&
-           (r->rest.at[0] == ' ' || r->rest.at[0] == '\t' ||
-            (p->quoted_printable && last.len > 0 && last.at[last.len - 1] == '=')))
-        last = read_line(r);
+    while (text.len > 0 && continues(r, p, last))
+        last = lines_read(&r->lines);
     text.len = (size_t)(last.at + last.len - text.at);
     split_property(slice_trim(text), p);
     if (slice_equals(p->name, "VERSION"))
@@ -117,6 +112,13 @@ static void put(struct value *value, char c)
         value->text[value->len++] = c;
 }
 
+/* Decodes the escape that starts `text`, such as =F6 or %2B. Returns false if it is invalid. */
+static bool decode_hex(struct slice text, char *c)
+{
+    return text.len >= 3 &&
+           sodium_hex2bin((uint8_t *)c, 1, text.at + 1, 2, NULL, NULL, NULL) == 0;
+}
+
 /* Joins the lines of a value, and decodes quoted-printable. */
 static void unfold(const struct property *p, struct value *out)
 {
@@ -126,12 +128,12 @@ static void unfold(const struct property *p, struct value *out)
     for (size_t used; in.len > 0; in = slice_from(in, used)) {
         const bool is_escape = p->quoted_printable && in.at[0] == '=';
         const size_t line_break = line_break_len(slice_from(in, is_escape));
+        char c;
 
         if (line_break > 0 || (is_escape && in.len == 1)) {
             used = line_break + (is_escape || (!p->keeps_fold && line_break < in.len));
-        } else if (is_escape && in.len >= 3 && isxdigit((unsigned char)in.at[1]) &&
-                   isxdigit((unsigned char)in.at[2])) {
-            put(out, (char)strtol((char[]){in.at[1], in.at[2], '\0'}, NULL, 16));
+        } else if (is_escape && decode_hex(in, &c)) {
+            put(out, c);
             used = 3;
         } else {
             put(out, in.at[0]);
@@ -259,15 +261,11 @@ static size_t unescape_uri(char *text, size_t len)
 {
     size_t out = 0;
 
-    for (size_t i = 0; i < len; i++)
-        if (text[i] == '%' && i + 2 < len && isxdigit((unsigned char)text[i + 1]) &&
-            isxdigit((unsigned char)text[i + 2])) {
-            text[out++] =
-                (char)strtol((char[]){text[i + 1], text[i + 2], '\0'}, NULL, 16);
+    for (size_t i = 0; i < len; i++, out++)
+        if (text[i] == '%' && decode_hex((struct slice){text + i, len - i}, &text[out]))
             i += 2;
-        } else {
-            text[out++] = text[i];
-        }
+        else
+            text[out] = text[i];
     return out;
 }
 
@@ -302,7 +300,7 @@ const char *vcard_to_csv(struct slice text, struct slice encoding,
                          struct text_buffer *csv)
 {
     static const char header[] = "Phone,Name";
-    struct reader r = {.rest = text, .encoding = encoding};
+    struct reader r = {.lines = lines_of(text.at, text.len), .encoding = encoding};
     struct value owner = {.len = 0}, agent = {.len = 0}, *name = &owner, raw;
     struct property p = {.line = 0};
     size_t line = 1;

@@ -1,4 +1,4 @@
-#include "common/import/lines.h"
+#include "common/import/decode/lines.h"
 
 #include <string.h>
 
@@ -67,7 +67,7 @@ struct lines lines_of(const char *text, size_t len)
     return (struct lines){.at = text, .end = text + len};
 }
 
-static struct slice read_line(struct lines *lines)
+struct slice lines_read(struct lines *lines)
 {
     const char *at = lines->at;
     struct slice line = {at, 0};
@@ -99,7 +99,7 @@ bool lines_next(struct lines *lines, struct slice *line)
         struct slice text, path, value;
         size_t prompt;
 
-        *line = read_line(lines);
+        *line = lines_read(lines);
         if (starts_with_number_cell(*line))
             return true;
         text = slice_trim(*line);
@@ -122,7 +122,7 @@ bool lines_next(struct lines *lines, struct slice *line)
 void lines_skip_to(struct lines *lines, const char *position)
 {
     while (lines->at < lines->end && lines->at <= position)
-        (void)read_line(lines);
+        (void)lines_read(lines);
 }
 
 bool lines_split_astdb(struct slice line, struct slice *path, struct slice *value)

@@ -1,4 +1,4 @@
-/* common/import/lines.h: Reads the lines of an import file, and recognizes those
+/* common/import/decode/lines.h: Reads the lines of an import file, and recognizes those
  * that hold no data in any format. No I/O.
  * Source: Asterisk main/db.c, handle_cli_database_show(). */
 #ifndef COMMON_IMPORT_LINES_H
@@ -14,8 +14,9 @@ struct lines {
 };
 
 struct lines lines_of(const char *text, size_t len);
-/* Reads the next line, without its terminator (\n, \r or \r\n) or a byte order mark.
- * Skips empty lines, "# comments", "// comments", horizontal rules, code fences,
+/* Reads the next line, without its terminator (\n, \r or \r\n) or a byte order mark. */
+struct slice lines_read(struct lines *lines);
+/* Like lines_read(), but skips empty lines, "# comments", "// comments", horizontal rules, code fences,
  * "sep=;", console prompts and the footer of "database show". Returns false at the end of the text. */
 bool lines_next(struct lines *lines, struct slice *line);
 /* Skips the lines that start at or before `position`. */
