@@ -4,9 +4,7 @@
 
 #include "common/text/name.h"
 
-static const struct {
-    const char *name, *text, *advice;
-} kinds[FINDING_KINDS] = {
+const struct finding_type finding_types[FINDING_KINDS] = {
     [FINDING_NONE] = {"", "", ""},
     [FINDING_NO_KEY] = {"no_key", "no key", ""},
     [FINDING_WORD] = {"word", "text in place of a number",
@@ -66,6 +64,8 @@ void findings_add(struct findings *findings, enum finding_kind kind, unsigned li
     if (kind != FINDING_NONE && finding->count++ < FINDING_EXAMPLES) {
         struct finding_example *example = &finding->example[finding->count - 1];
 
+        if (finding->advice == NULL)
+            finding->advice = finding_types[kind].advice;
         *example = (struct finding_example){.line = line};
         memcpy(example->text, text.at,
                text_cut(text.at, text.len, sizeof example->text - 1));
@@ -80,20 +80,4 @@ bool finding_is_refused(enum finding_kind kind)
 bool finding_is_stored(enum finding_kind kind)
 {
     return kind >= FINDING_TEXT;
-}
-
-const char *finding_name(enum finding_kind kind)
-{
-    return kinds[kind].name;
-}
-
-const char *finding_text(enum finding_kind kind)
-{
-    return kinds[kind].text;
-}
-
-const char *findings_advice(const struct findings *findings, enum finding_kind kind)
-{
-    return findings->kind[kind].advice[0] != '\0' ? findings->kind[kind].advice
-                                                  : kinds[kind].advice;
 }

@@ -36,6 +36,12 @@ enum finding_kind {
     FINDING_KINDS
 };
 
+extern const struct finding_type {
+    const char *name;   /* an identifier, such as "no_key" */
+    const char *text;   /* a phrase that follows "3 lines with", such as "no key" */
+    const char *advice; /* what to do about it, or "" */
+} finding_types[FINDING_KINDS];
+
 enum { FINDING_EXAMPLES = 3, FINDING_COUNTRIES = 1000 };
 
 struct finding {
@@ -44,7 +50,7 @@ struct finding {
         unsigned line;
         char text[65];           /* usually the key; may be empty, or invalid UTF-8 */
     } example[FINDING_EXAMPLES]; /* the first lines */
-    char advice[128];            /* replaces the usual advice, unless it is empty */
+    const char *advice;          /* that of its type, unless a line has a better one */
 };
 
 /* Zero-initialize it. */
@@ -59,11 +65,5 @@ void findings_add(struct findings *findings, enum finding_kind kind, unsigned li
                   struct slice text);
 bool finding_is_refused(enum finding_kind kind);
 bool finding_is_stored(enum finding_kind kind);
-/* Returns an identifier, such as "no_key". */
-const char *finding_name(enum finding_kind kind);
-/* Returns a phrase that follows "3 lines with", such as "no key". */
-const char *finding_text(enum finding_kind kind);
-/* Returns what to do about it, or "". */
-const char *findings_advice(const struct findings *findings, enum finding_kind kind);
 
 #endif

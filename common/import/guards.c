@@ -27,7 +27,7 @@ static bool is_unrelated(const struct plan *plan)
 /* Refuses a file that seems to be a failed download. */
 static bool check_content(struct importer *im)
 {
-    const struct notes_file *rows = &im->source.rows;
+    const struct notes_file *rows = &im->source;
     const bool is_empty = im->plan.line_count == 0;
     const char *name = im->options.name;
 
@@ -141,7 +141,7 @@ static bool may_be_error_page(const struct importer *im, size_t stored, size_t l
     enum { PAGE_LINES_MAX = 10 };
     const size_t lines = im->plan.line_count;
 
-    return im->source.rows.format == NOTES_FILE_LIST && lost == stored && lost > 0 &&
+    return im->source.format == NOTES_FILE_LIST && lost == stored && lost > 0 &&
            (2 * lines < stored ||
             (lines <= PAGE_LINES_MAX && key_check_kind(&im->keys) == KEY_KIND_TEXT));
 }

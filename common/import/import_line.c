@@ -5,21 +5,20 @@
 #include "common/conf/datetime.h"
 #include "common/request/note_validation.h"
 
-static struct voter_text text_of(const struct import_source *source, struct slice text)
+static struct voter_text text_of(const struct notes_file *source, struct slice text)
 {
     return (struct voter_text){.at = text.len > 0 ? text.at : NULL,
                                .len = text.len,
                                .from = VOTER_FROM_USER,
-                               .country = source->rows.options->country};
+                               .country = source->options->country};
 }
 
-static bool parse_expiry(const struct import_source *source, struct import_line *l)
+static bool parse_expiry(const struct notes_file *source, struct import_line *l)
 {
-    const struct import_options *options = source->rows.options;
+    const struct import_options *options = source->options;
     const uint64_t now_ms = options->now_ms;
-    const char *error =
-        datetime_parse_absolute(l->row.until.at, source->rows.columns.date_order,
-                                options->utc, now_ms, &l->ends_ms);
+    const char *error = datetime_parse_absolute(
+        l->row.until.at, source->columns.date_order, options->utc, now_ms, &l->ends_ms);
 
     if (error != NULL)
         snprintf(l->error, sizeof l->error, "invalid expiry time %.64s: %s",
@@ -27,7 +26,7 @@ static bool parse_expiry(const struct import_source *source, struct import_line 
     else if (l->ends_ms <= now_ms)
         snprintf(l->error, sizeof l->error,
                  "it has already expired: column %zu says %.64s",
-                 source->rows.columns.until + 1, l->row.until.at);
+                 source->columns.until + 1, l->row.until.at);
     else if (l->ends_ms - now_ms > NOTE_FOR_MAX_MS)
         l->ends_ms = 0; /* A date such as 9999-12-31 means "never". */
     if (l->error[0] != '\0')
@@ -35,7 +34,7 @@ static bool parse_expiry(const struct import_source *source, struct import_line 
     return l->error[0] == '\0';
 }
 
-static bool make_request(const struct import_source *source, struct import_line *l)
+static bool make_request(const struct notes_file *source, struct import_line *l)
 {
     if (l->row.error != NULL) {
         snprintf(l->error, sizeof l->error, "%s", l->row.error);
@@ -44,7 +43,7 @@ static bool make_request(const struct import_source *source, struct import_line 
     l->given = (struct verb_args){.name = text_of(source, l->row.name),
                                   .value = text_of(source, l->row.value)};
     l->given.option[VERB_OPTION_OF] = text_of(source, l->row.of);
-    if (source->rows.format == NOTES_FILE_EXPORT && !source->rows.options->over_http)
+    if (source->format == NOTES_FILE_EXPORT && !source->options->over_http)
         l->given.option[VERB_OPTION_OF].from = VOTER_FROM_LISTING;
     if (verb_parse_request(&verb_specs[VERB_REMEMBER], VERB_IN_CTL, &l->given,
                            &l->request, l->error))
@@ -54,16 +53,16 @@ static bool make_request(const struct import_source *source, struct import_line 
     return false;
 }
 
-void import_line_parse(const struct import_source *source, struct import_line *line)
+void import_line_parse(const struct notes_file *source, struct import_line *line)
 {
     line->error[0] = '\0';
     line->ends_ms = 0;
     line->accepted = line->row.skipped == NULL && make_request(source, line);
 }
 
-bool import_line_next(struct import_source *source, struct import_line *line)
+bool import_line_next(struct notes_file *source, struct import_line *line)
 {
-    if (!notes_file_next(&source->rows, &line->row))
+    if (!notes_file_next(source, &line->row))
         return false;
     import_line_parse(source, line);
     return true;

@@ -5,11 +5,6 @@
 #include "common/import/notes_file.h"
 #include "common/request/verb.h"
 
-/* A copy of this struct yields the same lines again, however much time has passed. */
-struct import_source {
-    struct notes_file rows;
-};
-
 struct import_line {
     struct notes_file_row row;
     bool accepted;               /* the line is neither skipped nor refused */
@@ -21,8 +16,8 @@ struct import_line {
 };
 
 /* Fills in the rest of *line from its row. */
-void import_line_parse(const struct import_source *source, struct import_line *line);
+void import_line_parse(const struct notes_file *source, struct import_line *line);
 /* Reads and parses the next line. Returns false at the end of the file. */
-bool import_line_next(struct import_source *source, struct import_line *line);
+bool import_line_next(struct notes_file *source, struct import_line *line);
 
 #endif

@@ -61,7 +61,7 @@ static bool add_accepted(struct importer *im, const struct import_line *line)
         return import_refuse(&im->refusal, "out of memory");
     if (overridden != 0)
         findings_add(&im->findings, FINDING_OVERRIDES, line->row.line, line->row.of);
-    key_check_add(&im->keys, &im->source.rows, &im->plan, &line->row, &im->findings);
+    key_check_add(&im->keys, &im->source, &im->plan, &line->row, &im->findings);
     return true;
 }
 
@@ -70,9 +70,8 @@ static bool add_accepted(struct importer *im, const struct import_line *line)
 static void protect_note(struct importer *im, const struct import_line *line)
 {
     const struct notes_file_row *row = &line->row;
-    const bool is_cut =
-        line->error[0] != '\0' &&
-        row->cells.raw.at + row->cells.raw.len == im->source.rows.lines.end;
+    const bool is_cut = line->error[0] != '\0' &&
+                        row->cells.raw.at + row->cells.raw.len == im->source.lines.end;
     struct plan_note *note;
 
     if (row->finding == FINDING_NONE || row->finding == FINDING_NO_KEY ||
@@ -89,16 +88,6 @@ static void protect_note(struct importer *im, const struct import_line *line)
         note->kept = true;
 }
 
-/* Sets the advice for a key that is refused because it holds several numbers. */
-static void advise_on_split(struct finding *finding, const struct notes_file *file,
-                            const struct notes_file_row *row)
-{
-    if (row->limit != NOTES_FILE_NO_LIMIT)
-        list_row_describe_limit(file, row, finding->advice, sizeof finding->advice);
-    else if (notes_file_may_split(file, row))
-        stpcpy(finding->advice, "--keys phone stores each of several numbers in a cell");
-}
-
 static bool ask_encoding(struct importer *im, unsigned line)
 {
     import_refuse(&im->refusal, "line %u is not UTF-8: name the file's encoding", line);
@@ -109,8 +98,8 @@ static bool ask_encoding(struct importer *im, unsigned line)
 
 static bool plan_lines(struct importer *im)
 {
-    struct import_source source = im->source;
-    const struct lines *position = &source.rows.lines;
+    struct notes_file source = im->source;
+    const struct lines *position = &source.lines;
     struct import_line line;
 
     for (const char *at = position->at; import_line_next(&source, &line);
@@ -124,8 +113,8 @@ static bool plan_lines(struct importer *im)
                      row->finding == FINDING_LOOKALIKE
                          ? (struct slice){row->detail, strlen(row->detail)}
                          : row->of);
-        if (row->finding == FINDING_NOT_A_KEY)
-            advise_on_split(&im->findings.kind[FINDING_NOT_A_KEY], &source.rows, row);
+        if (row->finding == FINDING_NOT_A_KEY && row->advice != NULL)
+            im->findings.kind[FINDING_NOT_A_KEY].advice = row->advice;
         if (line.accepted && !add_accepted(im, &line))
             return false;
         if (!line.accepted && im->options.replace)
@@ -162,7 +151,7 @@ bool importer_plan(struct importer *im)
     const struct slice text = {im->document.text, im->document.len};
     bool ok;
 
-    if (!notes_file_init(&im->source.rows, &im->options, text, &stored, &im->refusal) ||
+    if (!notes_file_init(&im->source, &im->options, text, &stored, &im->refusal) ||
         !plan_lines(im))
         return false;
     if (im->options.replace && im->why_kept == NULL && has_many_gaps(im))
@@ -172,8 +161,7 @@ bool importer_plan(struct importer *im)
     im->deletes = im->options.replace && im->why_kept == NULL;
     im->fetch = NULL; /* The plan has the notes of all lines, and must no longer move. */
     ok = guards_check_content(im) &&
-         key_check_finish(&im->keys, &im->source.rows, &im->plan, &im->findings,
-                          &im->refusal);
+         key_check_finish(&im->keys, &im->source, &im->plan, &im->findings, &im->refusal);
     im->uses_stored |= im->keys.uses_stored;
     return ok && guards_check_deletions(im);
 }
@@ -181,7 +169,7 @@ bool importer_plan(struct importer *im)
 struct import_choices importer_reading(const struct importer *im)
 {
     const struct import_options *given = &im->options;
-    const struct columns *columns = &im->source.rows.columns;
+    const struct columns *columns = &im->source.columns;
     struct import_choices reading = {.count = 0};
     struct column_list until;
     char text[COLUMN_LIST_TEXT_SIZE];
@@ -190,7 +178,7 @@ struct import_choices importer_reading(const struct importer *im)
     if (given->sheet == NULL && im->document.sheets.count > 1)
         import_choices_add(&reading, "sheet", text);
     /* The other formats have fixed columns. */
-    if (im->source.rows.format != NOTES_FILE_LIST)
+    if (im->source.format != NOTES_FILE_LIST)
         return reading;
     column_list_set(&until, columns->until);
     if (given->key == NULL)

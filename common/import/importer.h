@@ -7,7 +7,7 @@
  *     importer_open(&im, bytes, len);
  *     plan_add_stored(&im.plan, ...);       for each stored note of the list
  *     importer_plan(&im);
- *     struct import_source source = im.source;
+ *     struct notes_file source = im.source;
  *     while (import_line_next(&source, &line))
  *         ...                               the nth accepted line is im.plan.lines[n]
  *     importer_free(&im);
@@ -30,7 +30,7 @@ struct importer {
 
     struct document document;
     /* Stays at the first line. Its separator and header are valid after a question too. */
-    struct import_source source;
+    struct notes_file source;
     struct plan plan;
     struct findings findings;
     struct key_check keys;

@@ -240,8 +240,8 @@ static bool is_usual(const struct key_check *check, const struct findings *findi
     if (2 * finding->count <= check->lines || 2 * check->stored > check->lines)
         return false;
     import_refuse(refusal, "line %u: %s is %s (%zu of %zu lines)",
-                  finding->example[0].line, finding->example[0].text, finding_text(kind),
-                  finding->count, check->lines);
+                  finding->example[0].line, finding->example[0].text,
+                  finding_types[kind].text, finding->count, check->lines);
     return true;
 }
 

@@ -22,9 +22,6 @@ struct slice list_row_key_of(const struct import_options *options, struct slice 
                              char buffer[NOTES_FILE_KEY_SIZE]);
 /* Applies those options to the row's key, and refuses it if it would join two numbers. */
 void list_row_complete_key(const struct notes_file *r, struct notes_file_row *row);
-/* Writes a clause that names row->limit, which must be set, and what to do about it. */
-void list_row_describe_limit(const struct notes_file *r, const struct notes_file_row *row,
-                             char *text, size_t size);
 
 void list_row_reject(struct notes_file_row *row, enum finding_kind kind,
                      const char *error);

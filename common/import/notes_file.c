@@ -304,19 +304,18 @@ static bool is_invalid_key(const struct notes_file *r, struct slice key)
            !(has_stars_between_digits(key) && import_keys_are(r->options, "as-is"));
 }
 
-bool notes_file_may_split(const struct notes_file *r, const struct notes_file_row *row)
-{
-    return row->numbers == KEY_CELL_SEVERAL && r->format == NOTES_FILE_LIST &&
-           !import_keys_are(r->options, "phone");
-}
-
 static void reject_invalid_key(const struct notes_file *r, struct notes_file_row *row)
 {
     row->numbers = key_cell_count(row->of, r->options->country);
-    list_row_reject_key(row, notes_file_may_split(r, row) ? several_error
-                             : has_stars_between_digits(row->of)
-                                 ? star_error
-                                 : key_shape_check(row->of));
+    if (row->numbers != KEY_CELL_SEVERAL || r->format != NOTES_FILE_LIST ||
+        import_keys_are(r->options, "phone")) {
+        list_row_reject_key(row, has_stars_between_digits(row->of)
+                                     ? star_error
+                                     : key_shape_check(row->of));
+        return;
+    }
+    list_row_reject_key(row, several_error);
+    row->advice = "--keys phone stores each of several numbers in a cell";
 }
 
 static void validate_row(const struct notes_file *r, struct notes_file_row *row)
@@ -357,12 +356,11 @@ static bool read_row(struct notes_file *r, struct notes_file_row *row)
     bool is_comment;
 
     row->name = row->of = row->value = row->until = empty;
-    row->error = row->skipped = row->detail = NULL;
+    row->error = row->skipped = row->detail = row->advice = NULL;
     row->finding = FINDING_NONE;
     row->numbers = KEY_CELL_ONE;
-    row->limit = NOTES_FILE_NO_LIMIT;
     row->part = 0;
-    row->is_invalid_text = false;
+    row->is_invalid_text = row->is_unsplit = false;
     if (r->format == NOTES_FILE_DATABASE_SHOW) {
         if (!lines_next(&r->lines, &cells->raw))
             return false;

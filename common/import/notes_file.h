@@ -22,7 +22,8 @@ enum notes_file_format {
     NOTES_FILE_ASTDB_TABLE,
 };
 
-/* Parser state, set up by notes_file_init(). Copy it to read the rows more than once. */
+/* Parser state, set up by notes_file_init(). A copy yields the same rows again, however much
+ * time has passed. */
 struct notes_file {
     struct lines lines;
     const struct import_options *options; /* not copied */
@@ -32,13 +33,6 @@ struct notes_file {
     unsigned part;          /* which of the next line's keys is due, counted from 0 */
     /* "database show": one more than lines.footers at the last entry; 0 before the first */
     unsigned listing;
-};
-
-/* The limit that has kept a cell from being split into all of its keys. */
-enum notes_file_limit {
-    NOTES_FILE_NO_LIMIT,
-    NOTES_FILE_KEYS_PER_LINE,
-    NOTES_FILE_BYTES_PER_CELL,
 };
 
 /* A line with several keys yields a row for each of them. */
@@ -51,9 +45,10 @@ struct notes_file_row {
     const char *skipped; /* what the row is, if it is neither a note nor an error */
     enum finding_kind finding;
     enum key_cell_numbers numbers; /* in the key of a list */
-    enum notes_file_limit limit;   /* why `of` still holds several keys */
-    bool is_invalid_text;          /* a cell that would be stored is not UTF-8 */
-    const char *detail; /* what the finding shows in place of the key, or NULL */
+    const char *advice;   /* how to split `of`, if it still holds several keys; or NULL */
+    bool is_unsplit;      /* a limit has left several keys together in `of` */
+    bool is_invalid_text; /* a cell that would be stored is not UTF-8 */
+    const char *detail;   /* what the finding shows in place of the key, or NULL */
     struct csv_row cells;
     char key[NOTES_FILE_KEY_SIZE];   /* storage for `of`, if it differs from its cell */
     char joined[COLUMN_JOINED_SIZE]; /* storage for `value`, if it is not one cell */
@@ -68,8 +63,6 @@ bool notes_file_init(struct notes_file *r, const struct import_options *options,
 
 /* Parses the next row. Returns false at the end of the file. */
 bool notes_file_next(struct notes_file *r, struct notes_file_row *row);
-/* Returns true if the row's key has several numbers, which the option keys=phone would split. */
-bool notes_file_may_split(const struct notes_file *r, const struct notes_file_row *row);
 
 static inline bool notes_file_is_stored(const struct notes_file *r, struct slice key)
 {

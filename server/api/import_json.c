@@ -86,7 +86,7 @@ static void put_columns(struct json_stream *w, const struct notes_file *rows,
 static void put_lists(struct json_stream *w, const struct importer *im)
 {
     struct import_options all = im->options;
-    struct notes_file rows = im->source.rows;
+    struct notes_file rows = im->source;
     struct notes_file_row row;
     json_t *seen = json_object();
 
@@ -152,13 +152,13 @@ static json_t *finding_json(const struct findings *findings, enum finding_kind k
         json_array_append_new(
             examples, json_pack("{s:i, s:o}", "line", (int)finding->example[i].line,
                                 "text", excerpt(finding->example[i].text, CELL_BYTES)));
-    return json_pack("{s:s, s:s, s:I, s:s, s:s, s:o}", "kind", finding_name(kind),
-                     "outcome",
-                     finding_is_stored(kind)    ? "stored"
-                     : finding_is_refused(kind) ? "refused"
-                                                : "skipped",
-                     "count", (json_int_t)finding->count, "text", finding_text(kind),
-                     "advice", findings_advice(findings, kind), "examples", examples);
+    return json_pack(
+        "{s:s, s:s, s:I, s:s, s:s, s:o}", "kind", finding_types[kind].name, "outcome",
+        finding_is_stored(kind)    ? "stored"
+        : finding_is_refused(kind) ? "refused"
+                                   : "skipped",
+        "count", (json_int_t)finding->count, "text", finding_types[kind].text, "advice",
+        finding->advice, "examples", examples);
 }
 
 static void put_findings(struct json_stream *w, const struct findings *findings)
@@ -216,7 +216,7 @@ static void put_note(struct json_stream *w, const struct import_line *line,
 static void put_notes(struct json_stream *w, const struct importer *im)
 {
     const struct plan *plan = &im->plan;
-    struct import_source source = im->source;
+    struct notes_file source = im->source;
     struct import_line line;
     json_t *errors = json_array();
     size_t accepted = 0, notes = 0, refused = 0;
@@ -266,7 +266,7 @@ bool import_json_write(const struct importer *im, bool planned, json_t *keys, FI
     struct json_stream w = {.file = file, .is_first = true};
 
     fputc('{', file);
-    put_columns(&w, &im->source.rows, planned);
+    put_columns(&w, &im->source, planned);
     put_lists(&w, im);
     put_document(&w, &im->document);
     if (im->uses_stored)

@@ -18,7 +18,7 @@ static void check_text(const struct slice *text)
 
 static void check_lines(struct importer *im)
 {
-    struct import_source source = im->source;
+    struct notes_file source = im->source;
     static struct import_line line;
     const struct notes_file_row *row = &line.row;
     size_t accepted = 0, planned = 0;

@@ -65,16 +65,16 @@ static void print_key(const struct plan *plan, const struct plan_note *note)
 }
 
 /* Points out a key that matches more than one number, or that only looks like a number. */
-static void print_remark(const struct import_source *source,
+static void print_remark(const struct notes_file *source,
                          const struct notes_file_row *row)
 {
-    const enum key_shape shape = key_shape_of(row->of, source->rows.options->country);
+    const enum key_shape shape = key_shape_of(row->of, source->options->country);
 
     if (shape == KEY_SHAPE_PREFIX)
         printf("  (line %u is a prefix: recall needs match=prefix)", row->line);
-    else if (shape == KEY_SHAPE_TEXT && source->rows.format == NOTES_FILE_LIST &&
+    else if (shape == KEY_SHAPE_TEXT && source->format == NOTES_FILE_LIST &&
              key_shape_is_number(row->of) &&
-             (source->rows.columns.phones || row->of.at[row->of.len - 1] == '*'))
+             (source->columns.phones || row->of.at[row->of.len - 1] == '*'))
         printf("  (line %u is stored as text: for a phone number, write +COUNTRYCODE)",
                row->line);
 }
@@ -164,7 +164,7 @@ static void print_findings(const struct findings *findings, bool dry_run)
 {
     for (enum finding_kind kind = FINDING_NONE; kind < FINDING_KINDS; kind++) {
         const struct finding *finding = &findings->kind[kind];
-        const char *advice = findings_advice(findings, kind);
+        const char *advice = finding->advice;
         char examples[FINDING_EXAMPLES * (sizeof finding->example->text + 32)];
         size_t len = 0;
 
@@ -181,7 +181,7 @@ static void print_findings(const struct findings *findings, bool dry_run)
             ctl_complain("warning: %s %zu line%s with %s (%s%s)%s%s",
                          finding_is_stored(kind) ? "accepted" : "left out",
                          finding->count, finding->count > 1 ? "s" : "",
-                         finding_text(kind), examples,
+                         finding_types[kind].text, examples,
                          finding->count > FINDING_EXAMPLES ? "; ..." : "",
                          *advice != '\0' ? ": " : "", advice);
     }
@@ -249,7 +249,7 @@ void import_report_summary(const struct import_report *report, bool complete)
     if (report->omitted > 0)
         printf("%zu more are not shown: redirect the output to see all.\n",
                report->omitted);
-    print_columns(&report->source->rows.columns);
+    print_columns(&report->source->columns);
     if (report->dry_run)
         print_countries(report->findings);
     print_reading(&report->reading);
@@ -260,13 +260,13 @@ void import_report_summary(const struct import_report *report, bool complete)
                changes[PLAN_ADDED], changes[PLAN_CHANGED], changes[PLAN_UNCHANGED],
                report->deleted);
     printf("%zu %s, ", report->written, report->dry_run ? "to write" : "written");
-    if (report->source->rows.options->replace)
+    if (report->source->options->replace)
         printf("%zu %s, ", report->deleted, report->dry_run ? "to delete" : "deleted");
     printf("%zu refused.\n", report->findings->refused);
     if (report->dry_run && report->written + report->deleted > 0)
         puts("Nothing was written yet: run the same command with --yes.");
     else if (changes[PLAN_CHANGED] > 0 && report->written > 0 &&
-             import_is_of_labels(report->source->rows.options))
+             import_is_of_labels(report->source->options))
         puts("Earlier calls keep their label. For each name that was only corrected, "
              "run: tallyctl phone PHONE --corrects 'FORMER LABEL'");
 }

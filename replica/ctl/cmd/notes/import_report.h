@@ -6,7 +6,7 @@
 #include "replica/ctl/lib/history/progress.h"
 
 struct import_report {
-    const struct import_source *source;
+    const struct notes_file *source;
     const struct plan *plan;
     const struct findings *findings;
     struct import_choices reading; /* from importer_reading() */

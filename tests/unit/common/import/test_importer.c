@@ -22,7 +22,7 @@ static uint64_t stored_ends_ms;
 static void describe(const struct importer *im, FILE *out)
 {
     const struct plan *plan = &im->plan;
-    struct import_source source = im->source;
+    struct notes_file source = im->source;
     struct import_line line;
 
     for (size_t n = 0; import_line_next(&source, &line);) {
@@ -39,7 +39,7 @@ static void describe(const struct importer *im, FILE *out)
             fprintf(out, "-%s ", stored[i]);
     for (enum finding_kind kind = FINDING_NONE; kind < FINDING_KINDS; kind++)
         if (im->findings.kind[kind].count > 0)
-            fprintf(out, "!%s ", finding_name(kind));
+            fprintf(out, "!%s ", finding_types[kind].name);
 }
 
 /* `expected` lists "KEY=VALUE", "@EXPIRY", "-DELETED" and "!FINDING". A question is

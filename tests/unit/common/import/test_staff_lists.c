@@ -22,7 +22,7 @@ static struct slice slice_of(const char *text)
 
 static void print_plan(const struct importer *im, FILE *out)
 {
-    struct import_source source = im->source;
+    struct notes_file source = im->source;
     struct import_line line;
 
     while (import_line_next(&source, &line))
@@ -30,7 +30,7 @@ static void print_plan(const struct importer *im, FILE *out)
             fprintf(out, " %s=%s", line.row.of.at, line.row.value.at);
     for (enum finding_kind kind = FINDING_NONE; kind < FINDING_KINDS; kind++)
         if (im->findings.kind[kind].count > 0)
-            fprintf(out, " !%s", finding_name(kind));
+            fprintf(out, " !%s", finding_types[kind].name);
     if (im->why_kept != NULL)
         fputs(" kept", out);
 }
