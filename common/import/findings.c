@@ -27,8 +27,8 @@ const struct finding_type finding_types[FINDING_KINDS] = {
     [FINDING_TRUNK_PREFIX] = {"trunk_prefix", "a key that has a 0 after its country code",
                               "remove the 0, or it matches no caller"},
     [FINDING_NATIONAL] =
-        {"national", "a national number in a list that also has international ones",
-         "each matches only a caller ID in its own format, unless you set country in [node] of tally.conf and reload"},
+        {"national", "a phone number, although no country is set",
+         "its national and international formats do not match each other, unless you set country in [node] of tally.conf and reload"},
     [FINDING_TWO_FIELDS] = {"two_fields", "a key that seems to be two fields",
                             "separate them with a comma"},
     [FINDING_TEXT] =

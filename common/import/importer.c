@@ -160,9 +160,10 @@ bool importer_plan(struct importer *im)
             "set a limit with --max-delete";
     im->deletes = im->options.replace && im->why_kept == NULL;
     im->fetch = NULL; /* The plan has the notes of all lines, and must no longer move. */
-    ok = guards_check_content(im) &&
-         key_check_finish(&im->keys, &im->source, &im->plan, &im->findings, &im->refusal);
-    im->uses_stored |= im->keys.uses_stored;
+    if (!guards_check_content(im))
+        return false;
+    ok = key_check_finish(&im->keys, &im->source, &im->plan, &im->findings, &im->refusal);
+    im->uses_stored |= !ok || im->keys.is_precedent;
     return ok && guards_check_deletions(im);
 }
 

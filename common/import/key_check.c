@@ -124,6 +124,9 @@ void key_check_add(struct key_check *check, const struct notes_file *file,
     enum key_shape shape;
     enum key_kind kind;
 
+    if (file->options->country == 0 && !is_stored &&
+        !import_is_of_labels(file->options) && key_cell_is_whole(row->of, 0))
+        findings_add(findings, FINDING_NATIONAL, row->line, row->of);
     /* The other formats say which field is the key. */
     if (file->format != NOTES_FILE_LIST || row->of.len == 0)
         return;
@@ -142,8 +145,6 @@ void key_check_add(struct key_check *check, const struct notes_file *file,
     if (shape == KEY_SHAPE_PREFIX)
         check_prefix(file->options, row, findings);
     count_country(findings, number);
-    if (file->options->country == 0 && number[0] == '0')
-        findings_add(findings, FINDING_NATIONAL, row->line, row->of);
 }
 
 /* ---- the whole list ---- */
@@ -249,12 +250,7 @@ static void drop_normal_findings(const struct key_check *check,
                                  const struct notes_file *file, struct findings *findings)
 {
     const enum key_kind most = key_check_kind(check);
-    size_t international = 0;
 
-    for (size_t code = 0; code < FINDING_COUNTRIES; code++)
-        international += findings->by_country[code];
-    if (international == 0)
-        findings->kind[FINDING_NATIONAL].count = 0;
     /* Text is odd among any numbers. The other kinds are odd only among whole ones. */
     for (enum finding_kind kind = FINDING_TEXT; kind <= FINDING_NOT_A_PREFIX; kind++)
         if (import_confirms_keys(file->options) || most == KEY_KIND_TEXT ||
@@ -269,7 +265,6 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
     const struct import_options *options = file->options;
     const enum key_kind kind = key_check_kind(check);
 
-    check->uses_stored = true;
     if (kind != KEY_KIND_EXPECTED && !is_declared(file, kind)) {
         if (2 * check->stored <= check->lines && !list_has_such_keys(plan, options, kind))
             return ask_keys(check, file, plan, findings, refusal);
@@ -288,7 +283,6 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
     if (!import_confirms_keys(options) &&
         is_usual(check, findings, FINDING_RANGE, refusal))
         return import_offer(refusal, "keys", "as-is");
-    check->uses_stored = check->is_precedent;
     drop_normal_findings(check, file, findings);
     return true;
 }

@@ -19,10 +19,8 @@ struct key_check {
     size_t first[KEY_KINDS]; /* index in the plan of the first note of each kind */
     struct column_list
         split; /* the columns that make a whole number of the first odd key */
-
-    /* key_check_finish() sets the remaining members. */
-    bool uses_stored;  /* its result depends on the stored notes */
-    bool is_precedent; /* only the stored notes have confirmed the keys */
+    bool
+        is_precedent; /* key_check_finish() found that only the stored notes confirm the keys */
 };
 
 /* Checks the row that was added to the plan last. */

@@ -73,17 +73,17 @@ class NotesImport(Cluster):
             self.assertIn(cause, done.stderr)
         self.assertEqual(self.ctl(node, "notes", "--import", "-", "--replace").returncode, 2)
 
-    def test_mixed_number_formats_are_reported_unless_the_node_knows_its_country(self):
+    def test_new_phone_numbers_cause_a_warning_unless_the_node_knows_its_country(self):
         mixed = b"+49 30 5550100\n030 5550101\n"
         node = self.node(scripts="").start()
-        self.assertEqual(self.load(node, b"030 5550101\n").stderr + self.load(node, numbers(2)).stderr, b"")
         done = self.load(node, mixed, "--yes")
         self.assertEqual((done.returncode, len(self.notes(node))), (0, 2))
-        self.assertRegex(done.stderr, b"line 2: 030 5550101.*set country")
+        self.assertRegex(done.stderr, b"2 lines .*line 2: 030 5550101.*set country")
+        self.assertEqual(self.load(node, mixed).stderr, b"")
         node.write_conf(scripts="", node="country = 49")
         node.master.send_signal(signal.SIGHUP)
         node.wait_log("the new configuration is in force")
-        self.assertEqual(self.load(node, mixed).stderr, b"")
+        self.assertEqual(self.load(node, mixed + numbers(1000, 1002)).stderr, b"")
         self.assertEqual(node.ctl("recall", "list", "--of", "+49305550101").stdout, "1\n")
 
     def test_a_dirty_feed_is_mirrored_and_its_odd_lines_are_summarized(self):
@@ -416,7 +416,7 @@ class NotesImport(Cluster):
         self.assertEqual(self.notes(node), {"192.168.1.11": "b", "10.20.30.40": "b", "10203040": "c"})
 
     def test_text_that_may_not_be_what_was_meant_is_pointed_out(self):
-        node = self.node(scripts="").start()
+        node = self.node(scripts="", node="country = 49").start()
         for text, cause in (("Jo\u0308rg,1", "NFD"), ("1,a\u00a0b", "no-break space"), ("1,\uff12", "full-width"),
                             ("/list/1|a|", "| at the end"), ("/list/1|a\n/LIST/2|b", "lower case"),
                             ("number,name\n0305550101,Anna\n0305550102,", "no name (line 3"),

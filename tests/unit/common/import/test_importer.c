@@ -198,6 +198,17 @@ Test(importer, a_word_among_phone_numbers_is_left_out_unless_it_is_stored_or_con
     expect(GOOD "default,c\n", GOOD_NOTES "default=c");
 }
 
+Test(importer, a_new_phone_number_causes_a_warning_if_no_country_is_set)
+{
+    options.country = 0;
+    expect("+49305550101\n", "49305550101=1 !national");
+    expect("030 5550101\n", "0305550101=1 !national");
+    expect("/list/+49305550101 : 1\n", "49305550101=1 !national");
+    expect("Extension\n201\n", "201=1");
+    stored[0] = "49305550101";
+    expect("+49305550101\n", "49305550101=1");
+}
+
 Test(importer, bare_prefixes_are_a_question)
 {
     options.prefixes = true;
