@@ -22,9 +22,6 @@ struct stored_lookup {
 };
 
 struct columns {
-    struct table_position table;
-    unsigned header_line; /* 0 if there is no header */
-    unsigned last_line;   /* of the last data row */
     /* The first element of an empty list is COLUMNS_NONE. */
     struct column_list key, extra_keys, value;
     struct column_list other_numbers; /* columns that a question about the keys offers */
@@ -33,16 +30,14 @@ struct columns {
     enum date_order date_order;
     size_t width; /* a row with more cells is malformed */
     size_t used;  /* number of columns, up to the last that has any data */
-    size_t rows;  /* number of data rows */
     enum column_title key_title, value_title;
-    bool phones;             /* the first column has mostly long numbers */
     bool numbers, whole;     /* most keys are numbers, or even whole phone numbers */
     bool paths, value_paths; /* most keys, or values, look like AstDB's "/family/key" */
     bool value_optional;     /* values are descriptions, so an empty one stands for 1 */
 };
 
-/* Fails with a question, or if the file contradicts the options. */
-bool columns_detect(struct columns *columns, struct lines lines,
+/* Fills in the survey too. Fails with a question, or if the file contradicts the options. */
+bool columns_detect(struct columns *columns, struct survey *survey, struct lines lines,
                     const struct import_options *options,
                     const struct stored_lookup *stored, struct import_refusal *refusal);
 

@@ -32,7 +32,7 @@ static bool check_content(struct importer *im)
     const char *name = im->options.name;
 
     /* An export of other notes has rows, but none with this name. */
-    if (is_empty ? im->deletes && (rows->columns.rows == 0 || im->findings.refused > 0)
+    if (is_empty ? im->deletes && (im->survey.rows == 0 || im->findings.refused > 0)
                  : im->options.replace && is_unrelated(&im->plan)) {
         return import_refuse(&im->refusal,
                              "the file has %s, so --replace would delete the whole "
@@ -43,7 +43,7 @@ static bool check_content(struct importer *im)
     }
     /* An export of no notes is valid, and has nothing to write. */
     if (!is_empty || im->findings.refused > 0 ||
-        (rows->format == NOTES_FILE_EXPORT && rows->columns.rows == 0))
+        (rows->format == NOTES_FILE_EXPORT && im->survey.rows == 0))
         return true;
     if (rows->format == NOTES_FILE_LIST && import_is_of_labels(&im->options))
         return import_refuse(&im->refusal,

@@ -151,7 +151,8 @@ bool importer_plan(struct importer *im)
     const struct slice text = {im->document.text, im->document.len};
     bool ok;
 
-    if (!notes_file_init(&im->source, &im->options, text, &stored, &im->refusal) ||
+    if (!notes_file_init(&im->source, &im->survey, &im->options, text, &stored,
+                         &im->refusal) ||
         !plan_lines(im))
         return false;
     if (im->options.replace && im->why_kept == NULL && has_many_gaps(im))

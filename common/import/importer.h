@@ -29,8 +29,8 @@ struct importer {
     void *arg;
 
     struct document document;
-    /* Stays at the first line. Its separator and header are valid after a question too. */
-    struct notes_file source;
+    struct survey survey;     /* valid after a question too */
+    struct notes_file source; /* stays at the first line */
     struct plan plan;
     struct findings findings;
     struct key_check keys;

@@ -61,17 +61,18 @@ static bool is_placeholder(struct slice cell)
 
 /* "Suma" and "Total Quality" are also names, so a row that has an extension is a total only if it
  * is the last one, and starts with just that word. */
-static bool is_total(const struct columns *columns, const struct notes_file_row *row)
+static bool is_total(const struct notes_file *r, const struct notes_file_row *row)
 {
     enum { EXTENSION_DIGITS_MIN = 3 };
-    const bool is_last = row->line == columns->last_line;
+    const bool is_last = row->line == r->survey->last_line;
     struct slice text = csv_first_text(&row->cells);
     bool is_sum;
 
     text.len -= text.at[text.len - 1] == ':';
     is_sum = text.len > 0 && column_titles_is_sum_label(text);
     if (!slice_has_any(row->of, SLICE_DIGITS))
-        return is_sum || (is_last && columns->numbers && key_shape_is_number(row->value));
+        return is_sum ||
+               (is_last && r->columns.numbers && key_shape_is_number(row->value));
     return is_sum && (row->of.len < EXTENSION_DIGITS_MIN ||
                       (is_last &&
                        (!slice_has_any(text, " ") || slice_equals(text, "grand total"))));
@@ -103,7 +104,7 @@ void label_row_check(const struct notes_file *r, struct notes_file_row *row)
     if (r->columns.used == 1 && row->value.len == 0)
         split_at_space(row);
     phone = label_row_phone(row->of, digits);
-    has_none = is_placeholder(row->of) || is_total(&r->columns, row);
+    has_none = is_placeholder(row->of) || is_total(r, row);
     if ((!has_none && phone.len == row->of.len) || notes_file_is_stored(r, row->of))
         return;
     row->of = (struct slice){memmove(row->key, phone.at, phone.len + 1), phone.len};

@@ -11,9 +11,9 @@ extern const struct slice list_row_one;
 void list_row_parse(struct notes_file *r, struct notes_file_row *row);
 /* Replaces tabs and line breaks in the value with spaces. Refuses the row if two stray
  * quotation marks seem to enclose whole rows. */
-void list_row_join_lines(const struct columns *columns, struct notes_file_row *row);
-bool list_row_has_error_value(const struct columns *columns, const struct csv_row *cells);
-/* Treats an error value as an empty cell, except that it never replaces a stored value. */
+void list_row_join_lines(const struct notes_file *r, struct notes_file_row *row);
+/* If the value is a spreadsheet's error, treats it as an empty cell, except that it never replaces
+ * a stored value. */
 void list_row_replace_error_value(const struct notes_file *r, struct notes_file_row *row);
 
 /* Returns the key that a cell stands for, as a NUL-terminated string in `buffer` if the

@@ -48,7 +48,7 @@ static bool has_family(const struct notes_file *r, size_t column, const char *fa
     struct lines lines = r->lines;
     struct csv_row row;
 
-    while (csv_next(&lines, r->columns.table.separator, &row)) {
+    while (csv_next(&lines, r->survey->separator, &row)) {
         const char *path = csv_cell(&row, column).at;
 
         if (path[0] == '/' && strncmp(path + 1, family, len) == 0 &&
@@ -67,7 +67,7 @@ static bool detect_table(struct notes_file *r, struct import_refusal *refusal)
         r->format = NOTES_FILE_EXPORT;
         return true;
     }
-    if (columns->rows == 0 && columns->header_line != 0)
+    if (r->survey->rows == 0 && r->survey->header.line != 0)
         return import_refuse(refusal, "the file contains only a header, and no notes");
     if (columns->paths && options->key == NULL) {
         r->format = NOTES_FILE_ASTDB_TABLE;
@@ -92,18 +92,19 @@ static bool detect_table(struct notes_file *r, struct import_refusal *refusal)
     return true;
 }
 
-bool notes_file_init(struct notes_file *r, const struct import_options *options,
-                     struct slice text, const struct stored_lookup *stored,
-                     struct import_refusal *refusal)
+bool notes_file_init(struct notes_file *r, struct survey *survey,
+                     const struct import_options *options, struct slice text,
+                     const struct stored_lookup *stored, struct import_refusal *refusal)
 {
     struct lines ahead = lines_of(text.at, text.len);
     struct slice line;
 
-    *r = (struct notes_file){.lines = ahead, .options = options, .stored = *stored};
+    *r = (struct notes_file){
+        .lines = ahead, .options = options, .stored = *stored, .survey = survey};
     if (!lines_next(&ahead, &line))
         return import_refuse(refusal, "the file contains no notes");
     if (!is_database_show(r->lines))
-        return columns_detect(&r->columns, r->lines, options, stored, refusal) &&
+        return columns_detect(&r->columns, survey, r->lines, options, stored, refusal) &&
                detect_table(r, refusal);
     r->format = NOTES_FILE_DATABASE_SHOW;
     return (options->key == NULL && options->extra_keys == NULL &&
@@ -173,7 +174,7 @@ static void parse_astdb_table_row(const struct notes_file *r, struct notes_file_
     if (line.len > NOTES_FILE_TEXT_MAX)
         row->error = long_entry_error;
     /* By default sqlite3 quotes nothing, so the value is the rest of the line. */
-    else if (r->columns.table.separator == '|' && line.at[0] == '/' && bar < line.len)
+    else if (r->survey->separator == '|' && line.at[0] == '/' && bar < line.len)
         set_astdb_entry(row, slice_trim((struct slice){line.at, bar}),
                         slice_trim(slice_from(line, bar + 1)));
     else if (row->cells.used <= 2 && row->cells.count >= 2 &&
@@ -208,10 +209,10 @@ static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
 
     if (cells->error != NULL) {
         row->error = cells->error;
-    } else if (row->line <= columns->table.data.number) {
+    } else if (row->line <= r->survey->data.number) {
         row->skipped = "it is a heading";
-    } else if (cells->raw.len == columns->table.header.len &&
-               memcmp(cells->raw.at, columns->table.header.at, cells->raw.len) == 0) {
+    } else if (cells->raw.len == r->survey->header.raw.len &&
+               memcmp(cells->raw.at, r->survey->header.raw.at, cells->raw.len) == 0) {
         row->skipped = "it repeats the header";
     } else if (is_show_line(cells->raw)) {
         parse_show_row(r, row);
@@ -225,7 +226,7 @@ static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
         if (cells->used > columns->width)
             row->error =
                 "too many columns: put a value that contains the separator in quotes";
-        list_row_join_lines(columns, row);
+        list_row_join_lines(r, row);
         if (r->format == NOTES_FILE_LIST)
             list_row_parse(r, row);
         if (row->skipped != NULL || is_verbatim(r, cells))
@@ -236,7 +237,7 @@ static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
             list_row_reject(row, FINDING_DAMAGED, key_shape_mangled_error);
         else if (row->error == NULL && key_shape_is_mangled(row->value))
             list_row_reject(row, FINDING_NO_VALUE, key_shape_mangled_error);
-        else if (row->error == NULL && list_row_has_error_value(columns, cells))
+        else if (row->error == NULL)
             list_row_replace_error_value(r, row);
     }
 }
@@ -343,10 +344,10 @@ static void validate_row(const struct notes_file *r, struct notes_file_row *row)
 }
 
 /* Returns true for a comment that is also a valid row, such as "#1 Pizza,0305550101". */
-static bool may_be_data(const struct columns *columns, const struct csv_row *cells)
+static bool may_be_data(const struct notes_file *r, const struct csv_row *cells)
 {
-    return columns->key.at[0] != 0 && cells->line > columns->table.data.number &&
-           key_shape_is_number(csv_cell(cells, columns->key.at[0]));
+    return r->columns.key.at[0] != 0 && cells->line > r->survey->data.number &&
+           key_shape_is_number(csv_cell(cells, r->columns.key.at[0]));
 }
 
 static bool read_row(struct notes_file *r, struct notes_file_row *row)
@@ -369,12 +370,11 @@ static bool read_row(struct notes_file *r, struct notes_file_row *row)
         return true;
     }
     do {
-        if (!csv_next(&r->lines, r->columns.table.separator, cells))
+        if (!csv_next(&r->lines, r->survey->separator, cells))
             return false;
-        is_comment =
-            survey_is_comment(cells, r->columns.table.separator, r->columns.phones);
-    } while (cells->line == r->columns.header_line ||
-             (is_comment && !may_be_data(&r->columns, cells)));
+        is_comment = survey_is_comment(cells, r->survey->separator, r->survey->phones);
+    } while (cells->line == r->survey->header.line ||
+             (is_comment && !may_be_data(r, cells)));
     row->line = cells->line;
     if (is_comment)
         row->skipped =

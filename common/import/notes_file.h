@@ -29,8 +29,10 @@ struct notes_file {
     const struct import_options *options; /* not copied */
     struct stored_lookup stored;
     enum notes_file_format format;
-    struct columns columns; /* all zero for "database show" */
-    unsigned part;          /* which of the next line's keys is due, counted from 0 */
+    /* Both are all zero for "database show". */
+    const struct survey *survey;
+    struct columns columns;
+    unsigned part; /* which of the next line's keys is due, counted from 0 */
     /* "database show": one more than lines.footers at the last entry; 0 before the first */
     unsigned listing;
 };
@@ -55,11 +57,11 @@ struct notes_file_row {
     char message[256];               /* storage for `error` */
 };
 
-/* Starts parsing `text`, which like stored->arg must remain valid until parsing ends. Fails if the whole
- * file is unusable. */
-bool notes_file_init(struct notes_file *r, const struct import_options *options,
-                     struct slice text, const struct stored_lookup *stored,
-                     struct import_refusal *refusal);
+/* Starts parsing `text`, which like stored->arg and the zero-initialized *survey must remain
+ * valid until parsing ends. Fails if the whole file is unusable. */
+bool notes_file_init(struct notes_file *r, struct survey *survey,
+                     const struct import_options *options, struct slice text,
+                     const struct stored_lookup *stored, struct import_refusal *refusal);
 
 /* Parses the next row. Returns false at the end of the file. */
 bool notes_file_next(struct notes_file *r, struct notes_file_row *row);

@@ -183,12 +183,27 @@ static void count_date(const struct survey *s, struct survey_column *column,
         ms > s->options->now_ms;
 }
 
+static void add_example(struct survey_column *column, struct slice cell)
+{
+    enum { EACH_MAX = (TAG_MAX_BYTES - 2) / 2 };
+    char tag[TAG_MAX_BYTES], *to = strchr(column->examples, '\0');
+    const size_t len = tag_write(cell.at, cell.len, tag);
+
+    if (column->filled == 0)
+        memcpy(column->example, tag, len);
+    else
+        to = stpcpy(to, ", ");
+    memcpy(to, tag, text_cut(tag, len, EACH_MAX));
+}
+
 static void count_cell(const struct survey *s, struct survey_column *column,
                        struct slice cell)
 {
     const bool has_digit = slice_has_any(cell, SLICE_DIGITS);
     const char *comment = memmem(cell.at, cell.len, " #", 2);
 
+    if (column->filled < 2)
+        add_example(column, cell);
     column->comments += cell.at[0] == '#' || slice_starts_with(cell, "//");
     if (comment != NULL && comment > cell.at)
         cell.len = (size_t)(comment - cell.at);
@@ -262,9 +277,10 @@ bool survey_sample(const struct survey *s, size_t n, struct csv_row *row)
     return n < s->sample_count && survey_next(s, &lines, row);
 }
 
-struct table_position survey_table(const struct survey *s)
+const char *survey_example(const struct survey *s, size_t column, bool for_question)
 {
-    return (struct table_position){s->separator, s->header.raw, s->data};
+    return for_question && s->header.line == 0 ? s->column[column].examples
+                                               : s->column[column].example;
 }
 
 /* ---- columns that options name ---- */
@@ -561,6 +577,7 @@ void survey_take_header(struct survey *s)
 
     if (survey_next(s, &lines, &row) && !has_number(s, &row))
         set_header(s, s->data);
+    count_rows(s, SAMPLE_ROWS);
 }
 
 void survey_list(struct survey *s)

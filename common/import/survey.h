@@ -6,6 +6,7 @@
 #include "common/import/column_titles.h"
 #include "common/import/csv.h"
 #include "common/import/options.h"
+#include "common/text/name.h"
 
 enum { COLUMNS_NONE = CSV_COLUMNS_MAX, COLUMN_LIST_MAX = 8 };
 enum {
@@ -21,6 +22,9 @@ struct column_list {
 
 struct survey_column {
     enum column_title title;
+    char example[TAG_MAX_BYTES +
+                 1]; /* the first cell that is not empty; may be invalid UTF-8 */
+    char examples[TAG_MAX_BYTES + 1]; /* the first two such cells */
     size_t filled, with_digit, numbers, phones, paths, comments;
     size_t dates[DATE_ORDERS]; /* cells that start with a date */
     size_t unreadable_dates;   /* counted only up to the first future date */
@@ -35,6 +39,7 @@ struct survey_column {
     } sample;
 };
 
+/* Do not move it, because the header points into itself. */
 struct survey {
     const struct import_options *options; /* not copied */
     char separator;
@@ -58,7 +63,7 @@ bool survey_is_most(size_t part, size_t all);
 /* Finds the separator, and surveys the start of the text as if it had no header. */
 void survey_begin(struct survey *s, struct lines lines,
                   const struct import_options *options);
-/* Makes the first row the header if it has no number. The counts still include it. */
+/* Makes the first row the header if it has no number.  */
 void survey_take_header(struct survey *s);
 /* Finds the header and the headings of a list of notes, and surveys all rows below them. */
 void survey_list(struct survey *s);
@@ -66,7 +71,9 @@ void survey_list(struct survey *s);
 void survey_drop_header(struct survey *s, struct lines lines);
 /* Reads the nth of a few rows that are spread over the file. Returns false past the last. */
 bool survey_sample(const struct survey *s, size_t n, struct csv_row *row);
-struct table_position survey_table(const struct survey *s);
+/* Returns a column's example. In a question, a table without a header gets two, since its first
+ * row may consist of unknown titles. */
+const char *survey_example(const struct survey *s, size_t column, bool for_question);
 /* Reads the next row that is neither malformed nor a comment. */
 bool survey_next(const struct survey *s, struct lines *lines, struct csv_row *row);
 /* Returns true for the comments that lines_next() cannot tell from data: "; text" unless

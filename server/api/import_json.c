@@ -65,20 +65,17 @@ static json_t *listed_key(struct slice key)
 
 /* ---- the file ---- */
 
-static void put_columns(struct json_stream *w, const struct notes_file *rows,
-                        bool planned)
+static void put_columns(struct json_stream *w, const struct importer *im, bool planned)
 {
-    const struct columns *columns = &rows->columns;
-    struct column_samples samples;
+    const struct columns *columns = &im->source.columns;
 
-    column_samples_read(&columns->table, !planned, &samples);
     begin_array(w, "columns");
     for (size_t i = 0; i < columns->used; i++)
         put(w, NULL,
             json_pack("{s:o, s:o, s:s*}", "title",
-                      excerpt(samples.at[i].title, CELL_BYTES), "example",
-                      excerpt(samples.at[i].example, CELL_BYTES), "use",
-                      planned ? columns_use(columns, i) : NULL));
+                      excerpt(csv_cell(&im->survey.header, i).at, CELL_BYTES), "example",
+                      excerpt(survey_example(&im->survey, i, !planned), CELL_BYTES),
+                      "use", planned ? columns_use(columns, i) : NULL));
     end_array(w);
 }
 
@@ -266,7 +263,7 @@ bool import_json_write(const struct importer *im, bool planned, json_t *keys, FI
     struct json_stream w = {.file = file, .is_first = true};
 
     fputc('{', file);
-    put_columns(&w, &im->source, planned);
+    put_columns(&w, im, planned);
     put_lists(&w, im);
     put_document(&w, &im->document);
     if (im->uses_stored)

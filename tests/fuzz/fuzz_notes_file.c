@@ -53,7 +53,6 @@ static void run(struct import_options options, const uint8_t *data, size_t size)
     char *bytes = malloc(size > 0 ? size : 1);
     struct importer im = {.options = options};
     const char *list = options.name != NULL ? options.name : "cf";
-    struct column_samples samples;
 
     if (bytes == NULL || !plan_add_stored(&im.plan, list, (struct slice){"201", 3},
                                           (struct slice){"a", 1}, size % 3))
@@ -67,7 +66,6 @@ static void run(struct import_options options, const uint8_t *data, size_t size)
         check_lines(&im);
     else if (im.refusal.message[0] == '\0')
         abort();
-    column_samples_read(&im.refusal.table, true, &samples);
     importer_free(&im);
 }
 

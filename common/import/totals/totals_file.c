@@ -229,17 +229,17 @@ static bool set_row_total(const struct cells *cells, struct totals_file_row *row
 /* Returns false at the end of the file. */
 static bool next_cells(struct totals_file *t, struct cells *cells)
 {
-    if (t->separator == '\0') {
+    if (!t->is_table) {
         if (!lines_next(&t->lines, &t->row.raw))
             return false;
         *cells = split_line(t->row.raw);
         return true;
     }
-    if (!csv_next(&t->lines, t->separator, &t->row))
+    if (!csv_next(&t->lines, t->survey.separator, &t->row))
         return false;
     *cells = (struct cells){.name = csv_cell(&t->row, t->name_column),
                             .total = csv_cell(&t->row, t->total_column),
-                            .extra_columns = t->row.used > t->width};
+                            .extra_columns = t->row.used > t->survey.width};
     if (cells->extra_columns)
         cells->total = t->row.raw;
     return true;
@@ -306,7 +306,7 @@ static int rank_as_total(const struct survey *s, size_t i)
     if (!column_titles_is_total(title) ||
         (column_titles_has_word(title, "id index nr row") &&
          !column_titles_has_word(title, "count value wert num*")) ||
-        !survey_is_most(s->column[i].numbers, s->column[i].filled / 2))
+        !survey_is_most(s->column[i].numbers, (s->column[i].filled + 1) / 2))
         return 0;
     return column_titles_is_sum_label(title) ? 2 : 1;
 }
@@ -318,7 +318,7 @@ static int rank_as_name(const struct survey *s, size_t i)
     if (slice_equals(title, "counter") || slice_equals(title, "name") ||
         slice_equals(title, "key"))
         return 2;
-    return s->column[i].filled > (title.len > 0);
+    return s->column[i].filled > 0;
 }
 
 /* Unless an option has filled *best, lists the columns of the highest rank but `taken`. */
@@ -335,7 +335,7 @@ static void find_best(const struct survey *s,
 static bool is_plain(const struct survey *s)
 {
     for (size_t i = 2; i < s->header.used; i++)
-        if (s->column[i].filled > 1) /* The title is counted too. */
+        if (s->column[i].filled > 0)
             return false;
     return s->column[1].numbers > 0 && column_titles_is_total(csv_cell(&s->header, 1));
 }
@@ -392,39 +392,38 @@ static bool refuse_columns(const struct import_options *options,
                              : "");
 }
 
-/* Leaves t->separator at 0 for the plain format: a name and then a total on each line. */
+/* Leaves t->is_table false for the plain format: a name and then a total on each line. */
 static bool choose_columns(struct totals_file *t, const struct import_options *options,
                            struct import_refusal *refusal)
 {
     const bool has_option = options->key != NULL || options->value != NULL;
     struct column_list name, total;
-    struct survey s;
+    struct survey *s = &t->survey;
 
-    survey_begin(&s, t->lines, options);
-    skip_headings(t, &s);
-    survey_take_header(&s);
-    refusal->table = survey_table(&s);
-    if (!survey_resolve(&s, "key-column", options->key, 1, &name, refusal) ||
-        !survey_resolve(&s, "value-column", options->value, 1, &total, refusal))
+    survey_begin(s, t->lines, options);
+    skip_headings(t, s);
+    survey_take_header(s);
+    refusal->table = s;
+    if (!survey_resolve(s, "key-column", options->key, 1, &name, refusal) ||
+        !survey_resolve(s, "value-column", options->value, 1, &total, refusal))
         return false;
-    find_best(&s, rank_as_total, name.at[0], &total);
-    if (!has_option && (total.count == 0 || s.header.filled < 2 || is_plain(&s))) {
+    find_best(s, rank_as_total, name.at[0], &total);
+    if (!has_option && (total.count == 0 || s->header.filled < 2 || is_plain(s))) {
         skip_header(t);
         return true;
     }
-    find_best(&s, rank_as_name, total.at[0], &name);
+    find_best(s, rank_as_name, total.at[0], &name);
     if (total.count > 1)
         return survey_ask(refusal, "value-column", "totals", &total);
     if (total.count == 0 || name.count == 0 || name.at[0] == total.at[0])
         return refuse_columns(options, refusal);
     if (name.count > 1)
         return survey_ask(refusal, "key-column", "names", &name);
-    *t = (struct totals_file){.lines = s.data,
-                              .separator = s.separator,
-                              .header_line = s.header.line,
-                              .name_column = name.at[0],
-                              .total_column = total.at[0],
-                              .width = s.header.count > 0 ? s.header.count : s.width};
+    t->lines = s->data;
+    t->header_line = s->header.line;
+    t->is_table = true;
+    t->name_column = name.at[0];
+    t->total_column = total.at[0];
     return true;
 }
 
@@ -433,12 +432,13 @@ static bool choose_columns(struct totals_file *t, const struct import_options *o
 /* First pass: adds up the totals of all rows that are not labeled like a sum. */
 static void sum_all_rows(struct totals_file *t)
 {
-    struct totals_file ahead = *t;
+    const struct lines start = t->lines;
     struct cells cells;
 
-    while (next_cells(&ahead, &cells))
+    while (next_cells(t, &cells))
         if (!may_be_sum(&cells))
             add_total(&t->all, &cells);
+    t->lines = start;
 }
 
 bool totals_file_init(struct totals_file *t, const char *text, size_t len,

@@ -29,8 +29,9 @@ struct totals_file_sum {
 /* Parser state, set up by totals_file_init(). */
 struct totals_file {
     struct lines lines;
-    char separator; /* of a table whose columns were chosen; else 0 */
-    size_t name_column, total_column, width;
+    struct survey survey;
+    bool is_table; /* its columns were chosen, and it is not in the plain format */
+    size_t name_column, total_column;
     struct csv_row row;
     unsigned header_line; /* line number of the header; 0 if there is none */
     /* sums of all counter rows, and of those since the previous sum row */

@@ -74,7 +74,7 @@ static void print_remark(const struct notes_file *source,
         printf("  (line %u is a prefix: recall needs match=prefix)", row->line);
     else if (shape == KEY_SHAPE_TEXT && source->format == NOTES_FILE_LIST &&
              key_shape_is_number(row->of) &&
-             (source->columns.phones || row->of.at[row->of.len - 1] == '*'))
+             (source->survey->phones || row->of.at[row->of.len - 1] == '*'))
         printf("  (line %u is stored as text: for a phone number, write +COUNTRYCODE)",
                row->line);
 }
@@ -213,15 +213,12 @@ static void print_countries(const struct findings *findings)
     puts(".");
 }
 
-static void print_columns(const struct columns *columns)
+static void print_columns(const struct columns *columns, const struct csv_row *header)
 {
-    struct csv_row header;
-
-    column_samples_header(&columns->table, &header);
-    if (columns->header_line != 0)
-        printf("Line %u is treated as a header.\n", columns->header_line);
+    if (header->line != 0)
+        printf("Line %u is treated as a header.\n", header->line);
     for (size_t i = 0; i < columns->used; i++) {
-        const struct slice title = csv_cell(&header, i);
+        const struct slice title = csv_cell(header, i);
 
         printf("Column %zu%s", i + 1, title.len > 0 ? " (" : "");
         ctl_print_text(title.at, title.len);
@@ -249,7 +246,7 @@ void import_report_summary(const struct import_report *report, bool complete)
     if (report->omitted > 0)
         printf("%zu more are not shown: redirect the output to see all.\n",
                report->omitted);
-    print_columns(&report->source->columns);
+    print_columns(&report->source->columns, &report->source->survey->header);
     if (report->dry_run)
         print_countries(report->findings);
     print_reading(&report->reading);

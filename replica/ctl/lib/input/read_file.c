@@ -129,7 +129,7 @@ enum ctl_exit read_file_open(const struct ctl *ctl, const char *arg, struct impo
 
 /* ---- questions ---- */
 
-static void print_first_rows(const struct table_position *table)
+static void print_first_rows(const struct survey *table)
 {
     enum { ROWS = 3, ROW_BYTES = 100 };
     struct lines lines = table->data;
@@ -143,18 +143,19 @@ static void print_first_rows(const struct table_position *table)
     }
 }
 
-static void print_columns(const struct table_position *table)
+static void print_columns(const struct survey *table)
 {
-    struct column_samples samples;
+    size_t count = CSV_COLUMNS_MAX;
 
-    column_samples_read(table, true, &samples);
-    for (size_t i = 0; i < samples.count && samples.count > 1; i++) {
-        const struct column_sample *column = &samples.at[i];
-        const bool has_title = column->title[0] != '\0';
+    while (count > table->header.used && table->column[count - 1].filled == 0)
+        count--;
+    for (size_t i = 0; i < count && count > 1; i++) {
+        const struct slice title = csv_cell(&table->header, i);
 
-        ctl_complain("column %zu%s%s%s: %s", i + 1, has_title ? " (" : "", column->title,
-                     has_title ? ")" : "",
-                     column->example[0] != '\0' ? column->example : "(empty)");
+        ctl_complain("column %zu%s%.64s%s: %s", i + 1, title.len > 0 ? " (" : "",
+                     title.at, title.len > 0 ? ")" : "",
+                     table->column[i].filled > 0 ? survey_example(table, i, true)
+                                                 : "(empty)");
     }
 }
 
@@ -195,9 +196,11 @@ void read_file_complain(const struct ctl *ctl, const char *prefix,
         ctl_complain("%s: %s", prefix, refusal->message);
         return;
     }
-    print_first_rows(&refusal->table);
-    if (strstr(answers->at[answers->count - 1].option, "-column") != NULL)
-        print_columns(&refusal->table);
+    if (refusal->table != NULL)
+        print_first_rows(refusal->table);
+    if (refusal->table != NULL &&
+        strstr(answers->at[answers->count - 1].option, "-column") != NULL)
+        print_columns(refusal->table);
     ctl_complain("%s: %s. %s:", prefix, refusal->message,
                  answers->count > 1 ? "Choose a command" : "If this is intended, run");
     for (size_t i = 0; i < answers->count; i++)

@@ -25,12 +25,13 @@ static const char *parse_rows(const char *name, const char *text)
     static struct notes_file_row row;
     static struct notes_file r;
     static struct import_refusal refusal;
+    struct survey survey = {.rows = 0};
     const struct stored_lookup stored = {find_nothing, NULL};
     size_t len = 0;
 
     options.name = name;
-    if (!notes_file_init(&r, &options, (struct slice){text, strlen(text)}, &stored,
-                         &refusal))
+    if (!notes_file_init(&r, &survey, &options, (struct slice){text, strlen(text)},
+                         &stored, &refusal))
         return refusal.message;
     rows[0] = '\0';
     while (notes_file_next(&r, &row)) {
