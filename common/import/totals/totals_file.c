@@ -58,17 +58,18 @@ static struct slice unquote(struct slice cell)
 static struct cells split_line(struct slice line)
 {
     struct cells cells = {.is_astdb = true};
-    struct slice name = {line.at, find_separator(line, ",;\t:")},
-                 rest = slice_from(line, name.len);
+    const struct slice words = slice_trim(line);
+    const char *space = memrchr(words.at, ' ', words.len);
+    struct slice name = {line.at, find_separator(line, ",;\t:")}, rest;
     /* Unless the line is comma-separated, a comma belongs to the total. */
-    const char *separators = slice_starts_with(rest, ",") ? ",;\t" : ";\t";
+    const char *separators =
+        name.len < line.len && line.at[name.len] == ',' ? ",;\t" : ";\t";
 
     if (lines_split_astdb(line, &cells.name, &cells.total))
         return cells;
-    if (rest.len == 0 && slice_has_any(line = slice_trim(line), " "))
-        name = (struct slice){
-            line.at, (size_t)((char *)memrchr(line.at, ' ', line.len) - line.at)};
-    rest = name.len < line.len ? slice_from(line, name.len + 1) : rest;
+    if (name.len == line.len && space != NULL)
+        name.len = (size_t)(space - line.at);
+    rest = slice_from(line, name.len + (name.len < line.len));
     /* Spreadsheets write empty cells after the total. */
     while (rest.len > 0 && slice_has_any(slice_from(rest, rest.len - 1), " \t,;"))
         rest.len--;
