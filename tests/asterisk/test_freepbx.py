@@ -401,7 +401,7 @@ class Recipes(PbxTest):
 
     def call_every_recipe(self, keys):
         calls = {}
-        for number in sorted(set(re.findall(r"(?m)^exten => (\d+),1,", code_blocks("dialplan"))) - {"31418"}):
+        for number in sorted(set(re.findall(r"(?m)^exten => (\d+),1,", recipe_dialplan("tally"))) - {"31418"}):
             call = calls[number] = self.call(number)
             if number in keys:
                 eventually(call.sounds, 30, "the prompt is played")

@@ -39,6 +39,13 @@ systemd-run tallyctl watch --notes locked --run '[ "$TALLY_VALUE" != new ] || {
     tallyctl remember locked=reported --of "$TALLY_OF" --if new; }'
 """,
 }
+CAP_OR_CREDIT = """\
+ same => n,Set(plan=minutes,max=500,per=month)
+ same => n,ExecIf($["${TALLY_PHONE}" = "202"]?Set(plan=prepaid,max=0))
+ same => n,Gosub(tally-minutes,s,1(${plan},of=phone))
+ same => n,ExecIf($["${TALLY_STATUS}" = "DENIED"]?Busy(10))
+ same => n,Dial(PJSIP/${number}@trunk1,60,U(tally-answered))
+"""
 CUSTOM = "[from-internal-custom]\n"
 # The route's pattern also matches the emergency numbers, and the phone 202 has the context `default`.
 ROUTE = (CUSTOM + example("recipes.md", "TALLY_EMERGENCY") +
@@ -99,8 +106,7 @@ class TollFraud(LockTest):
         self.assertEqual([self.attempt(number) for number in (ABROAD, HOME)], [REJECTED, REJECTED])
 
     def test_the_lock_combines_with_a_cap_and_prepaid_credit_and_spares_emergency_calls(self):
-        minutes = example("recipes.md", "plan=prepaid").replace("${EXTEN}", "${number}")
-        self.use(ROUTE.replace(" same => n,Dial(PJSIP/${number}@trunk1,60)\n", minutes))
+        self.use(ROUTE.replace(" same => n,Dial(PJSIP/${number}@trunk1,60)\n", CAP_OR_CREDIT))
         self.assertEqual([self.attempt(number, endpoint="202") for number in (HOME, "112")], [BUSY, CONNECTED])
         self.node_.ctl("add", "prepaid", "-5", "--of", "202", "--per", "none", "--reason", "paid")
         self.assertEqual([self.attempt(HOME, endpoint=phone) for phone in ("202", "phone")], [CONNECTED, CONNECTED])

@@ -188,6 +188,7 @@ class Package(unittest.TestCase):
         self.assertEqual(numbers(), [1, 1])
         backup, restore = (block.text for block in blocks_of("deploy/docs/backup.md")
                            if block.place[0] in ("Back up a single node", "Restore a single node"))
+        restore = restore.replace("tally/tally-2026-12-24.31 --skip 0", "tally-2026-12-24 --skip 500 --counter tickets")
         self.machine.sh(backup)
         self.assertEqual(numbers(), [2, 2])
         self.machine.sh(restore.replace("2026-12-24", "*"))

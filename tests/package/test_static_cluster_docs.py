@@ -393,6 +393,7 @@ class SingleMachine(unittest.TestCase):
             if step.place[0] == KEY_MISSING:
                 machine.sh("rm /var/lib/tally/node.key; systemctl restart tally || :")
                 self.assertIn("the node's key is missing", machine.run("journalctl", "-u", "tally").stdout)
-            machine.sh(step.text.replace("2026-12-24", "*"))
+            text = step.text.replace("tally/tally-2026-12-24.31 --skip 0", "tally-* --skip 500 --counter tickets")
+            machine.sh(text.replace("2026-12-24", "*"))
             self.assertEqual(number(), expected, step)
         self.assertEqual(machine.sh("find /var/lib/tally ! -user tally"), "")

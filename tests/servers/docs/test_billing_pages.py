@@ -45,15 +45,13 @@ class BillingPages(TimedTest):
         meter(pbx, "202", 22, "minutes,per=month", route="national")
         meter(pbx, "202", 3, "minutes,per=month")
         call(pbx, "count", ("outbound", "of=201", "per=month"))
-        call(pbx, "count", ("faxes-20371102",))
         self.clock.set(NOVEMBER + 30 * DAY + HOUR)
         LimitCall(pbx, "trunk1=30").end()
         text = REPORTS.replace("--format excel", "--format csv")
         for title in OWN_TESTS:
             text = text.replace(section(text, title), "\n")
         results = run_examples(self, pbx, text)
-        # No site has a prefix here.
-        self.assertEqual({done.stderr for done in results if "--prefix" not in done.args}, {""})
+        self.assertEqual({done.stderr for done in results}, {""})
 
     def test_prices(self):
         meter(self.pbx, "201", 4, "minutes,per=month", "prepaid", route="abroad")

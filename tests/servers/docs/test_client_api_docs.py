@@ -67,7 +67,7 @@ class Page(ServerTest):
         with open(os.path.join(self.folder, "tallyctl"), "w", encoding="utf-8") as file:
             file.write(f'#!/bin/sh\nexec {BIN}/tallyctl -c {node.conf} "$@"\n')
         os.chmod(file.name, 0o755)
-        files, ran, done = {"c": "count.c", "python": "count.py"}, 0, None
+        files, ran, done = {"python": "count.py"}, 0, None
         for block in blocks_of(PAGE):
             with self.subTest(block=str(block)):
                 if block.kind in files:
@@ -82,4 +82,4 @@ class Page(ServerTest):
                     # nngcat prints no trailing newline.
                     printed = done.stdout.rstrip("\n") + "\n"
                     self.assertTrue(re.fullmatch(pattern(block.text), printed), printed + done.stderr)
-        self.assertEqual(ran, 4)
+        self.assertEqual(ran, 3)

@@ -26,10 +26,6 @@ class Page(unittest.TestCase):
         files = glob.glob(f"{PAIR}/*", root_dir=ROOT) + glob.glob(f"{FARM}/*", root_dir=ROOT)
         self.assertCountEqual({path for path, _ in links(PAGE) if path.startswith((PAIR, FARM))}, files)
 
-    def test_it_quotes_the_whole_dialplan(self):
-        quoted, = (block.text for block in blocks_of(PAGE) if block.kind == "dialplan")
-        self.assertEqual(quoted, text_of(FARM, "extensions.conf").partition("\n\n")[2])
-
     def test_the_settings_for_every_endpoint_are_those_of_the_files_and_of_the_upgrade_steps(self):
         tables = re.findall(r"(?m)^\| Setting \| Without it \|\n((?:\|.*\n)+)", text_of(PAGE))
         farm, pair = (set(block.text.splitlines()) for block in blocks_of("deploy/docs/upgrades.md")

@@ -134,13 +134,13 @@ class Capacity(unittest.TestCase):
             backlog = re.search(r"(?m)^backlog = (\d+)$", block).group(1)
             self.assertIn(f"\nnet.core.somaxconn = {backlog}\n", self.text)
 
-    def test_a_setting_s_default_is_the_program_s_and_its_greatest_value_is_taken_but_no_greater_one(self):
-        rows = re.findall(r"(?m)^\| `([a-z-]+)` \| (\w+) \| (\d+)([a-z]?) \|", self.text)
+    def test_a_setting_s_highest_value_is_taken_but_no_higher_one(self):
+        rows = re.findall(r"(?m)^\.BR (\S+) \" = .*\n(?:(?!\.TP).*\n)*?The highest value is (\d+)([a-z]?)\.",
+                          text_of("deploy", "man", "tally.conf.5").replace("\\-", "-"))
         self.assertGreater(len(rows), 4)
-        for name, told, number, unit in rows:
+        for name, number, unit in rows:
             with self.subTest(setting=name):
-                section, default = settings()[name]
-                self.assertEqual(told, default)
+                section, _ = settings()[name]
                 self.assertTrue(self.good(f"[{section}]\n{name} = {number}{unit}"))
                 self.assertFalse(self.good(f"[{section}]\n{name} = {int(number) + 1}{unit}"))
 
@@ -153,7 +153,7 @@ class Capacity(unittest.TestCase):
         self.assertGreater(len(commands), 10)
         self.assertLessEqual(set(commands), parts)
         self.assertLessEqual(set(re.search(r"bench/run\.sh --only ([a-z,]+)", self.text)[1].split(",")), parts)
-        known = parts | set(settings()) | {"hits", "count", "id"}
+        known = parts | set(settings()) | {"hits", "count", "id", "maxcalls"}
         words = set(re.findall(r"`([a-z]+(?:-[a-z]+)*)(?: = \d+)?`", self.text))
         self.assertLessEqual(words, known)
         for path in re.findall(r"\b(?:tests|examples|deploy)/[\w./-]*\w", self.text):

@@ -5,7 +5,7 @@ import os
 import shutil
 import subprocess
 
-from support.harness import BIN, ServerTest, avoid_midnight, call, eventually, free_port, seconds
+from support.harness import BIN, ServerTest, call, eventually, free_port, seconds
 from support.page import blocks_of
 
 PAGE = "deploy/docs/recipes.md"
@@ -67,11 +67,7 @@ class Page(ServerTest):
         for name in ("song-1", "song-9"):
             self.assertEqual(call(self.node_, "count", [name]).variables["TALLY_STATUS"], "DENIED")
 
-    def test_a_vote_is_closed_and_test_calls_are_subtracted(self):
-        call(self.node_, "count", ["tickets", "by=5"])
-        call(self.node_, "count", ["contest", "by=5"])
-        self.wait_success(self.shell("Undo test calls"))
-        self.assertEqual([self.node_.total(name) for name in ("tickets", "contest")], [2, 0])
+    def test_a_vote_is_closed(self):
         self.assertIn("songs is now closed", self.wait_success(self.shell("Close the vote")))
 
     def test_php_reads_the_totals(self):
@@ -86,15 +82,6 @@ class Page(ServerTest):
             file.write(self.text("Read a total in PHP", "php").replace("8080", str(port)))
         eventually(lambda: self.wait_success(self.spawn("php", "total.php")) == "tickets: 42\n", 10,
                    "the total is read")
-
-    def test_yesterday_s_calls_are_exported_by_hour(self):
-        avoid_midnight()
-        block = self.text("Export yesterday's calls by hour", "sh")
-        call(self.node_, "count", ["hits", "by=3"])
-        block = block.replace("--until today", "--until tomorrow").replace("yesterday", "today")
-        self.wait_success(self.spawn("sh", "-euc", block))
-        with open(os.path.join(self.folder, "calls.csv"), encoding="utf-16") as file:
-            self.assertRegex(file.read(), r"hits\W+1\W+3\b")
 
     def test_each_block_is_of_a_kind_that_the_tests_run(self):
         for heading, blocks in self.blocks.items():

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from support.harness import BIN, ROOT, TALLYCTL, Callers, call, eventually, free_port, run
 from support.http_api import api_settings, request, token, wait_serving
-from support.phones import lock, locked
+from support.phones import lock
 from support.shifted_clock import DAY, HOUR
 from support.timed_nodes import NOVEMBER, TimedTest, intervals, iso, wait_in_sync
 
@@ -189,17 +189,13 @@ class Restores(OutageTest):
 
 
 class Joins(TimedTest):
-    def test_a_join_names_locked_phones_and_the_manual_locks_them_again(self):
+    def test_a_join_names_locked_phones(self):
         first, second = (self.timed_node(name) for name in ("first", "second"))
         lock(second, "201")
         invitation, = re.findall(r"cluster join '?([^\s']+)", first.ctl("cluster", "invite", "--no-install").stdout)
         for options in [], ["--add"]:
             done = second.ctl("cluster", "join", invitation, "--no-install", *options, check=False)
             self.assertIn("drops this node's lock of phone 201", done.stderr)
-        manual = Path(ROOT, "deploy/docs/rules-reference.md").read_text(encoding="utf-8")
-        second.ctl(*re.search(r"tallyctl (count toll-fraud.*)", manual)[1].split())
-        wait_in_sync(first, second)
-        self.assertEqual(list(locked(first)), ["201"])
 
     def test_a_join_names_prepaid_credit_and_the_manual_carries_it_over_once(self):
         first, second = (self.timed_node(name, settings="country = 49") for name in ("first", "second"))

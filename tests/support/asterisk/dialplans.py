@@ -2,6 +2,7 @@
 
 import os
 
+from support.documents import text_of
 from support.harness import ROOT
 from support.page import blocks_of
 
@@ -15,6 +16,7 @@ def recipe_dialplan(context):
     Those that belong in an existing extension are left to route_with()."""
     blocks = [block.text for block in blocks_of("deploy/docs/recipes.md")
               if block.kind == "dialplan" and not block.text.lstrip().startswith("same")]
+    blocks.append(text_of("deploy/examples/vouchers.conf"))
     return f"[{context}]\n" + "".join(sorted(blocks, key=lambda text: text.startswith("[")))
 
 
