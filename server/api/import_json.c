@@ -111,6 +111,7 @@ static void put_document(struct json_stream *w, const struct document *document)
     end_array(w);
     if (sheets->count > 0)
         put(w, "sheet", json_integer((json_int_t)sheets->chosen + 1));
+    put(w, "assumed_encoding", json_false()); /* Clients of 0.11.0 expect this member. */
 }
 
 static json_t *choices_json(const struct import_choices *choices)
@@ -125,7 +126,8 @@ static json_t *choices_json(const struct import_choices *choices)
 }
 
 /* `option` and `answers` have only the choices for the first option. */
-static void put_refusal(struct json_stream *w, const struct import_refusal *refusal)
+static void put_refusal(struct json_stream *w, const char *name,
+                        const struct import_refusal *refusal)
 {
     const struct import_choices *choices = &refusal->answers;
     json_t *answers = json_array();
@@ -133,7 +135,7 @@ static void put_refusal(struct json_stream *w, const struct import_refusal *refu
     for (size_t i = 0; i < choices->count; i++)
         if (strcmp(choices->at[i].option, choices->at[0].option) == 0)
             json_array_append_new(answers, json_string(choices->at[i].value));
-    put(w, "refusal",
+    put(w, name,
         json_pack("{s:o, s:s*, s:o, s:o}", "message",
                   excerpt(refusal->message, IMPORT_MESSAGE_SIZE), "option",
                   choices->at[0].option, "answers", answers, "choices",
@@ -279,7 +281,9 @@ bool import_json_write(const struct importer *im, bool planned, json_t *keys, FI
         if (im->why_kept != NULL)
             put(&w, "why_kept", json_string(im->why_kept));
     } else {
-        put_refusal(&w, &im->refusal);
+        put_refusal(&w, "refusal", &im->refusal);
+        if (im->refusal.answers.count > 0) /* Clients of 0.11.0 look for this member. */
+            put_refusal(&w, "question", &im->refusal);
     }
     fputc('}', file);
     return !w.failed;

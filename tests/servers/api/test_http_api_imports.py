@@ -70,6 +70,14 @@ class Plans(ImportTest):
                 findings = self.plan(f"030 1234567\n030 1234568\n{key}")["findings"]
                 self.assertEqual([each["examples"] for each in findings], [[{"line": 3, "text": key}]])
 
+    def test_a_client_of_the_last_release_finds_its_members(self):
+        self.start()
+        self.assertIs(self.plan(NUMBER)["assumed_encoding"], False)
+        question = self.plan("212,Manhattan")["question"]
+        self.assertIn("notes", self.plan("212,Manhattan", f"{question['option']}={question['answers'][0]}"))
+        self.assertNotIn("question", self.plan("<html><body>Not found</body></html>"))
+        self.assert_described()
+
     def test_a_question_has_its_choices_and_the_keys_that_could_answer_it(self):
         self.start()
         content = "Account Number,Name,Line\n100234,Anna,+49305550101\n"
