@@ -350,7 +350,7 @@ class Notes(Cluster):
         redeem = ("remember", "voucher=used", "if=new")
         refused = variables(first, *redeem)
         self.assertEqual((refused["TALLY_STATUS"], refused["voucher"]), ("UNAVAILABLE", "new"))
-        self.assertIn("the note was not changed", refused["TALLY_ERROR"])
+        self.assertIn("the note was not changed; late=provisional writes anyway", refused["TALLY_ERROR"])
         self.assertEqual(variables(first, "remember", "night=on", "if=", "late=provisional")["TALLY_STATUS"],
                          "PROVISIONAL")
         self.assertEqual(first.ctl("remember", "night=off", "--if", "on", check=False).returncode, 1)
