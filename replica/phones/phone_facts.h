@@ -52,6 +52,7 @@ struct phone_facts {
     struct phone_terms terms;
     struct stay_note stay;
     char label[TEXT_MAX_BYTES + 1];
+    bool has_credit_rule;       /* The rules keep the credit, which is then in minutes. */
     bool has_unlimited_minutes; /* The rules count its minutes without a maximum. */
     bool
         at_call_limit; /* A limit has refused a call, and the same calls still fill it. */

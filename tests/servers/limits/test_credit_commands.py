@@ -5,6 +5,7 @@ import json
 import pytest
 
 from support.front_desk import FrontDesk
+from support.harness import eventually
 
 PREPAID = {"MONTHLY_MINUTES": "500", "MONTHLY_CALLS": "50", "PREPAID": "203,Suite"}
 
@@ -19,6 +20,13 @@ class CreditCommands(FrontDesk):
         self.assertIn("has 1 minute of credit", self.ctl("credit 203 --minutes 27 --take-back"))
         self.assertIn("203 owes 4 minutes", self.ctl("credit 203 --minutes 5 --take-back --force"))
         self.assertEqual(self.totals("203")["prepaid"], 4)
+
+    def test_the_credit_of_a_new_phone_is_in_minutes_if_the_rules_keep_credit(self):
+        self.ctl("credit 203 --minutes 30 --force")
+        self.dial("201", MONTHLY_MINUTES="500")
+        self.assertIn("A credit of 30 left", self.ctl("phone 203"))
+        self.dial("201", **PREPAID)
+        eventually(lambda: "A credit of 30 minutes left" in self.ctl("phone 203"), 10, "the credit has a unit")
 
     def test_a_receipt_counts_once_across_credit_add_and_http_and_can_be_taken_back_once(self):
         self.correct("203", "prepaid", -30, "paid", key="r-1")
