@@ -19,9 +19,17 @@ let shown = {query: /** @type {Query} */ ({}), events: /** @type {LogEvent[]} */
 /** @type {Map<string, string>} */
 let labels = new Map();
 
-/** The key of a list's note need not be a phone. @param {LogEvent} event @returns {LogEvent} */
-const withLabel = event => event.kind === "note" && !event.phone_change && !event.fraud_lock ? event
-    : {...event, label: labels.get(event.of)};
+/**
+ * Call this for the events in their order, newest first: a removal and all before it belong to a former user.
+ * @param {LogEvent} event @returns {LogEvent}
+ */
+function withLabel(event) {
+    if (event.phone_change && event.phone_change.removed)
+        labels.delete(event.of);
+    // The key of a list's note need not be a phone.
+    return event.kind === "note" && !event.phone_change && !event.fraud_lock ? event
+        : {...event, label: labels.get(event.of)};
+}
 
 /** @param {Query} query @param {AbortSignal} [signal] */
 const requestEvents = (query, signal) =>

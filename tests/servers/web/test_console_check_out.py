@@ -122,6 +122,15 @@ class Activity(HotelConsoleTest):
 
 
 class Labels(HotelConsoleTest):
+    def test_activity_shows_no_change_of_a_former_user_under_the_next_label(self):
+        self.talk(7)
+        self.server.ctl("top-up", "302", "--minutes", "5")
+        self.server.ctl("phone", "302", "--remove", "--label", "Okafor")
+        self.server.ctl("lock", "302")
+        self.visit("activity")
+        self.wait_text("#activity-view .change", "Removed")
+        self.assertEqual(self.texts("#activity-view .label"), ["Okafor"])
+
     def test_overview_quotas_and_activity_show_labels_to_those_who_may_read_them(self):
         self.talk(7)
         self.server.ctl("check-out", "302")
