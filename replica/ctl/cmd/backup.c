@@ -206,6 +206,15 @@ static enum err verify_copy(struct backup *b)
     return err;
 }
 
+/* Returns NULL if the country is unknown, as for a stopped node without its tally.conf. */
+static json_t *country_json(const struct backup *b)
+{
+    if (b->ctl->node.running || b->ctl->cmdline->option[CTL_OPT_DIR] != NULL)
+        return json_incref(
+            json_object_get(json_object_get(b->status, "settings"), "country"));
+    return json_integer(b->ctl->country);
+}
+
 static enum err make_manifest(struct backup *b)
 {
     char end[HISTORY_POSITION_SIZE];
@@ -223,11 +232,10 @@ static enum err make_manifest(struct backup *b)
         (json_int_t)r->checkpoints, "bytes", (json_int_t)copy_bytes(&b->copy, b->end),
         "with_key", b->with_key, "nodes_hash", backup_roster_hash(b->beside));
     if (json_object_update_new(
-            b->manifest,
-            json_pack("{s:O*, s:I, s:o}", "country",
-                      json_object_get(json_object_get(b->status, "settings"), "country"),
-                      "synced_ms", (json_int_t)b->synced_ms, "history",
-                      backup_history_json(&b->history, has_archive(b)))) != 0)
+            b->manifest, json_pack("{s:o*, s:I, s:o}", "country", country_json(b),
+                                   "synced_ms", (json_int_t)b->synced_ms, "history",
+                                   backup_history_json(&b->history, has_archive(b)))) !=
+        0)
         return ERR_MEMORY;
     if (b->keep > 0 &&
         json_object_set_new(b->manifest, "rotation",
