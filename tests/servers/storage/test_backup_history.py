@@ -162,6 +162,8 @@ class Contents(HistoryTest):
         node.stop()
         self.nightly()
         run(TALLYCTL, "-d", node.state, "backup", "--keep", "7", self.backups)
+        relative = run(TALLYCTL, "-c", os.path.relpath(node.conf), "backup", f"{self.backups}/once")
+        self.assertEqual(relative.stderr, "")
         self.assertFalse(list(Path(self.backups).glob("*/log/*.old")))
         backup, warnings = self.nightly("--history", "yes")
         self.assertEqual((len(old_segments(backup["backup"])), warnings), (len(old_segments(node.state)), ""))
@@ -197,7 +199,9 @@ class Problems(HistoryTest):
         old_segments(second["backup"])[0].unlink()
         old_segments(third["backup"])[1].unlink()
         for backup, cause in (first, "is damaged"), (second, "are missing"), (third, "a missing segment"):
-            self.assertIn(cause, self.lose_disk_and_restore(backup["backup"]).stderr)
+            restore = self.lose_disk_and_restore(backup["backup"])
+            self.assertIn(cause, restore.stderr)
+            self.assertRegex(restore.stdout, "^ATTENTION: .* older history is missing")
             self.assertEqual(node.ctl("quotas").stdout, totals)
             self.assertIn("is complete from", node.report("minutes", NOVEMBER, NOVEMBER + 2 * DAY)[2])
 

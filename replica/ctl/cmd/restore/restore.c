@@ -680,8 +680,13 @@ static void print_text(const struct restore *r)
     char when[TIME_TEXT_SIZE];
 
     time_text_iso(json_get_unsigned(r->manifest, "made_ms"), when);
-    printf("%sOK%s: all checksums, hashes and signatures in the backup are valid\n",
-           ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN));
+    if (r->history.truncated)
+        printf("%sATTENTION%s: all totals and notes are restored, but older history is "
+               "missing\n",
+               ctl_color(CTL_WARN), ctl_color(CTL_PLAIN));
+    else
+        printf("%sOK%s: all checksums, hashes and signatures in the backup are valid\n",
+               ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN));
     fputs("restored     ", stdout);
     ctl_print_text(r->where.state_dir, strlen(r->where.state_dir));
     putchar('\n');
