@@ -21,22 +21,25 @@ class Standalone(ServerTest):
     def test_storing_a_phone_number_warns_only_without_a_country(self):
         for name, setting in ("without", ""), ("with", GUESS):
             node = self.node(name, node=setting, workers=1).start()
-            warned = [key for key in ("+49 30 1234567", "0301234567", "201", "4815162")
-                      if "set country" in run(TALLYCTL, "-c", node.conf, "remember", "vip=1", "--of", key).stderr]
-            self.assertEqual(warned, [] if setting else ["+49 30 1234567", "0301234567"])
+            for command in ("remember", "vip=1"), ("count", "calls"):
+                warned = [key for key in ("+49 30 1234567", "0301234567", "201", "4815162")
+                          if "set country" in run(TALLYCTL, "-c", node.conf, *command, "--of", key).stderr]
+                self.assertEqual(warned, [] if setting else ["+49 30 1234567", "0301234567"], command)
 
     def test_a_restore_takes_the_backups_country_or_asks(self):
         old, new = self.node("old", node="country = 43", workers=1).start(), self.node("new", node=GUESS)
-        known, unknown = (os.path.join(self.folder, name) for name in ("known", "unknown"))
+        known, stopped, unknown = (os.path.join(self.folder, name) for name in ("known", "stopped", "unknown"))
         old.ctl("remember", "vip=1", "--of", "01 2345678")
         old.ctl("backup", known, "--with-key")
         old.stop()
-        old.ctl("backup", unknown, "--with-key")
+        old.ctl("backup", stopped, "--with-key")
+        run(TALLYCTL, "-d", old.state, "backup", unknown, "--with-key")
         refused = run(TALLYCTL, "-c", new.conf, "restore", unknown, check=False)
         self.assertEqual((refused.returncode, country_lines(new)), (2, [GUESS]), refused.stderr)
         self.assertIn("guessed country = 49", refused.stderr)
-        run(TALLYCTL, "-c", new.conf, "restore", known)
-        self.assertEqual(country_lines(new), ["country = 43"])
+        for node, backup in (new, known), (self.node("other", node=GUESS), stopped):
+            run(TALLYCTL, "-c", node.conf, "restore", backup)
+            self.assertEqual(country_lines(node), ["country = 43"])
 
 
 @pytest.mark.cluster

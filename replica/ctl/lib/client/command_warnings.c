@@ -271,9 +271,10 @@ static void check_stored_key(struct ctl *ctl)
     const struct voter_text text = {key, key != NULL ? strlen(key) : 0, VOTER_FROM_USER,
                                     ctl->country};
 
-    if (key == NULL || !stores)
+    if (key == NULL || !(stores || ctl_is_one_of(cmdline->command, "count")))
         return;
-    option_warn_stored_key(cmdline->command, &text);
+    if (stores)
+        option_warn_stored_key(cmdline->command, &text);
     /* With -d, tally.conf has not been read. */
     if (cmdline->option[CTL_OPT_DIR] == NULL)
         option_warn_missing_country(cmdline->command, &text);
