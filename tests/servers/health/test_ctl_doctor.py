@@ -108,6 +108,12 @@ class Doctor(Cluster, FullDiskTest):
         run(TALLYD, "-c", node.conf, "-r")
         eventually(lambda: "reload" not in self.lines(node), what="the report is gone")
 
+    def test_an_invalid_configuration_fails_although_the_node_still_runs(self):
+        node = self.node(scripts="").start()
+        self.assertNotIn("config", self.lines(node))
+        node.write_conf(scripts="[log]\nkeep-time = forever\n")
+        self.assertChange(self.lines(node)["config"], r"tally.conf:\d+: keep-time", "next start will fail")
+
     def test_a_configuration_is_found_from_where_the_admin_stands(self):
         node = self.node(scripts="")
         node.start()

@@ -34,10 +34,10 @@ static void print_line(const json_t *line)
 }
 
 /* The configuration to go by: that of -c, or the one in its usual place if it is about this directory. */
-static bool read_conf(struct ctl *ctl, const char *cwd, struct conf **conf)
+static bool read_conf(struct ctl *ctl, const char *cwd, struct conf **conf,
+                      struct conf_error *error)
 {
     const char *path = ctl_chosen_conf(ctl);
-    struct conf_error error;
     char given[PATH_MAX];
 
     *conf = NULL;
@@ -47,12 +47,12 @@ static bool read_conf(struct ctl *ctl, const char *cwd, struct conf **conf)
     if (path == NULL && access(ctl_default_conf, R_OK) != 0)
         return true;
     /* A mistake was told when the state directory was looked for. */
-    if (conf_read_lenient(path != NULL ? given : ctl_default_conf, conf, &error) !=
+    if (conf_read_lenient(path != NULL ? given : ctl_default_conf, conf, error) !=
         ERR_OK) {
         *conf = NULL;
         if (path == NULL)
             return true;
-        ctl_complain("%s", error.text);
+        ctl_complain("%s", error->text);
         return false;
     }
     if (ctl->cmdline->option[CTL_OPT_DIR] != NULL) {
@@ -240,6 +240,7 @@ static enum ctl_exit doctor_run(struct ctl *ctl)
     struct doctor d = {.ctl = ctl};
     char cwd[PATH_MAX] = "";
     struct conf *conf;
+    struct conf_error error;
     const json_t *line;
     size_t i;
     const char *dialed = ctl->cmdline->option[CTL_OPT_NUMBER];
@@ -251,10 +252,13 @@ static enum ctl_exit doctor_run(struct ctl *ctl)
         return code;
     if (getcwd(cwd, sizeof cwd) == NULL)
         cwd[0] = '\0';
-    if (!read_conf(ctl, cwd, &conf))
+    if (!read_conf(ctl, cwd, &conf, &error))
         return CTL_USAGE;
     d.conf = conf;
     d.lines = json_array();
+    if (dialed == NULL && conf != NULL && error.text[0] != '\0')
+        doctor_say(&d, "config", "correct the file, or the node's next start will fail",
+                   "%s", error.text);
     if (ctl->node.running)
         (void)ctl_node_try_request(&ctl->node, ctl_plain_request("status"),
                                    CTL_TIMEOUT_MS, &d.status);
