@@ -8,12 +8,19 @@
 
 enum { LOG_INTERVAL_MS = 3600 * 1000, SAVE_INTERVAL_MS = 1000 };
 
+static bool has_age_limit(const struct state *s)
+{
+    const struct node_history history = node_history(s->node);
+
+    return history_has_age_limit(&history.keep);
+}
+
 void state_report_history_cut(struct state *s, uint64_t now_ms)
 {
     const struct retention_cut cut = node_take_history_cut(s->node);
     struct history_warning *w = &s->history_warning;
 
-    if (cut.max_bytes != 0) {
+    if (cut.max_bytes != 0 && has_age_limit(s)) {
         if (now_ms >= w->log_due_ms) {
             log_warn("deleted history that is younger than keep-time, because it exceeds "
                      "keep-size: raise keep-size in [log] of tally.conf, or set archive");

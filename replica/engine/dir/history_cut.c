@@ -18,6 +18,11 @@ enum err history_cut_write(const struct retention_cut *cut)
     return state_dir_put(HISTORY_CUT_FILE, bytes, sizeof bytes);
 }
 
+bool history_has_age_limit(const struct retention_limits *keep)
+{
+    return keep->max_age_ms < UINT64_C(36500) * 24 * 3600 * 1000;
+}
+
 bool history_is_cut_short(const struct retention_limits *keep, uint64_t now_ms)
 {
     uint8_t bytes[FILE_BYTES];
@@ -25,8 +30,7 @@ bool history_is_cut_short(const struct retention_limits *keep, uint64_t now_ms)
     struct reader r;
     size_t len;
 
-    if (keep->archive || keep->max_bytes == 0 ||
-        keep->max_age_ms == RETENTION_UNLIMITED ||
+    if (keep->archive || keep->max_bytes == 0 || !history_has_age_limit(keep) ||
         small_file_read(HISTORY_CUT_FILE, bytes, sizeof bytes, &len) != ERR_OK ||
         len != sizeof bytes)
         return false;

@@ -223,7 +223,13 @@ class Warnings(RetentionTest):
             self.assertIsNone(self.cut_short())
 
     def test_keep_size_alone_deletes_without_a_warning(self):
-        node = self.start(keep_size="1m", keep_time="unlimited")
+        self.assert_deletes_silently("unlimited")
+
+    def test_the_keep_time_that_an_upgrade_writes_raises_no_warning_either(self):
+        self.assert_deletes_silently("36500d")
+
+    def assert_deletes_silently(self, keep_time):
+        node = self.start(keep_size="1m", keep_time=keep_time)
         self.fill(4)
         eventually(lambda: [name[:16] > f"{2:016}" for name in retained(node)] == [True], 10, "segments are deleted")
         self.assertIsNone(self.cut_short())
