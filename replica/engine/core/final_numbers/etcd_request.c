@@ -231,6 +231,13 @@ static bool should_use_etcd(const struct core *core)
     return giver >= GIVER_OPENING && !giver_row(giver)->needs_new_epoch;
 }
 
+/* A retry is due at once, even in the machine's first seconds, when a heartbeat_ms of 0 is
+ * still recent. */
+static uint64_t heartbeat_due_ms(const struct final *f)
+{
+    return final_etcd_failing(f) ? 0 : f->heartbeat_ms + FINAL_HEARTBEAT_MS;
+}
+
 /* Returns true if an etcd request may be sent now. All of this node's log blocks must be
  * durable first, so that the numbers reserved last are in the log and the next ones are
  * reserved only for durable counts. */
@@ -319,7 +326,7 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
     select_claims(core, true);
     /* With no counters to number, the transaction only writes the heartbeat key, so wait
      * until that is due. */
-    if (f->entry_count == 0 && core_now(core) - f->heartbeat_ms < FINAL_HEARTBEAT_MS) {
+    if (f->entry_count == 0 && core_now(core) < heartbeat_due_ms(f)) {
         f->awaits_members = f->claims.open != NULL;
         return false;
     }
@@ -359,8 +366,8 @@ uint64_t core_etcd_request_due(const struct core *core)
         due < f->batch_deadline_ms)
         due = f->batch_deadline_ms;
     if (final_is_open(f) && core_final(core)->claims.open == NULL &&
-        due < f->heartbeat_ms + FINAL_HEARTBEAT_MS)
-        due = f->heartbeat_ms + FINAL_HEARTBEAT_MS;
+        due < heartbeat_due_ms(f))
+        due = heartbeat_due_ms(f);
     if (final_is_open(f) && core_purge_due(core) < due)
         due = max_u64(core_purge_due(core), f->not_before_ms);
     return due;
