@@ -14,9 +14,9 @@ services:
     hostname: tally
     # podman starts it again at a boot only with this policy.
     restart: always
-    # Calls may go on for drain-time of tally.conf: 30 s by default. An old podman-compose does not know this setting: there,
-    # stop with `podman-compose ... down -t 60`.
-    stop_grace_period: 1m
+    # A stop takes up to twice drain-time plus answer-time of tally.conf, 70 s by default, and a checkpoint. An old
+    # podman-compose does not know this setting: there, stop with `podman-compose ... down -t 90`.
+    stop_grace_period: 90s
     ports:
       # FastAGI has neither passwords nor encryption: publish it to other machines only behind a firewall.
       # On a FreePBX machine, write "127.0.0.1:4673:4573".

@@ -32,6 +32,13 @@ class ContainerAdvice(ServerTest):
         for command in "status", "cluster invite":
             check(command, "systemctl start tally", "podman start CONTAINER")
 
+    def test_the_compose_files_outwait_a_stop_during_calls(self):
+        drain, answer = (int(re.search(rf"(?m)^#{name}-time = (\d+)s", text_of("deploy/tally.conf"))[1])
+                         for name in ("drain", "answer"))
+        for name in "compose", "cluster":
+            number, unit = re.search(r"stop_grace_period: (\d+)([sm])", text_of(f"deploy/container/{name}.yaml")).groups()
+            self.assertGreater(int(number) * (60 if unit == "m" else 1), 2 * drain + answer, name)
+
     def test_only_sources_that_consider_the_container_name_the_commands_of_a_host(self):
         found = {str(path.relative_to(ROOT))
                  for top in ("common", "replica", "server") for path in pathlib.Path(ROOT, top).rglob("*")
