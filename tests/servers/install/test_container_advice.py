@@ -36,7 +36,8 @@ class ContainerAdvice(ServerTest):
         drain, answer = (int(re.search(rf"(?m)^#{name}-time = (\d+)s", text_of("deploy/tally.conf"))[1])
                          for name in ("drain", "answer"))
         for name in "compose", "cluster":
-            number, unit = re.search(r"stop_grace_period: (\d+)([sm])", text_of(f"deploy/container/{name}.yaml")).groups()
+            text = text_of(f"deploy/container/{name}.yaml")
+            number, unit = re.search(r"stop_grace_period: (\d+)([sm])", text).groups()
             self.assertGreater(int(number) * (60 if unit == "m" else 1), 2 * drain + answer, name)
 
     def test_only_sources_that_consider_the_container_name_the_commands_of_a_host(self):
