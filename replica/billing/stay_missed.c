@@ -44,7 +44,7 @@ static int64_t own_total(const struct stay_log *log, const struct stay *stay,
 
         if (!stay_event_is_of(e, quota->name))
             continue;
-        if (e->ends == STAY_AT_DELETION) {
+        if (e->is_deletion) {
             is_exact = false;
         } else if (e->period == period) {
             sum += (uint64_t)e->amount;

@@ -12,6 +12,8 @@
 
 #include "common/base/minmax.h"
 #include "common/request/correction.h"
+#include "replica/engine/block/op_payload.h"
+#include "replica/engine/block/stream_mark.h"
 #include "replica/engine/core/core.h"
 #include "replica/engine/core/quotas/quota_record.h"
 #include "replica/history/carried_event.h"
@@ -197,6 +199,7 @@ static void decode_put(struct decoder *d, struct logged_quota *quota, const stru
     } else if (value.type == QUOTA_RESET) {
         quota->reset_rank = max_u64(quota->reset_rank, (uint64_t)op->before);
         event->change = EVENT_RESET;
+        event->keeps_stay = stream_mark_is_in(vote_origin(&event->block->stream));
         decoder_deliver(d, event);
     } else if (value.type == QUOTA_PAST) {
         if (carried_event_read(op, event))

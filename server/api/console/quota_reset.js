@@ -30,11 +30,6 @@ const isRolling = total => total.last_ends_ms !== undefined;
 const removesEmptyRow = (quota, totals) => [quota, ...totals].every(total => total.amount === 0);
 
 /** @param {Quota} quota @param {Quota[]} totals */
-const effectOnStay = (quota, totals) => needsDeletion(quota, totals)
-    ? "To separate guests, use Check out. Unless the phone's page shows a check-out, this reset ends its stay too."
-    : "A reset does not separate guests: only Check out ends a stay.";
-
-/** @param {Quota} quota @param {Quota[]} totals */
 function consequence(quota, totals) {
     const balances = totals.map(total => ({...total, prepaid: quota.prepaid && total.period === quota.period}))
         .map(total => balanceText(total.amount, total)).join(", and ");
@@ -45,7 +40,8 @@ function consequence(quota, totals) {
             credit > 0 && `This removes its credit of ${credit.toLocaleString()}.`,
             !isEmpty && (!totals.every(canCorrect) ? "This cannot be undone."
                 : totals.some(isRolling) && "It has a rolling window, so undoing this would start a new period."),
-            quota.of && [MINUTES_QUOTA, PREPAID_QUOTA].includes(quota.name) && effectOnStay(quota, totals),
+            quota.of && [MINUTES_QUOTA, PREPAID_QUOTA].includes(quota.name) &&
+                "A reset does not separate guests: only Check out ends a stay.",
     ].filter(Boolean).join(" ");
 }
 

@@ -8,8 +8,8 @@ import pytest
 
 from support.front_desk import BOSS, FrontDesk, wait_for_terms
 from support.guards import GuardedCall
-from support.harness import ServerTest, call, eventually, run
-from support.http_api import request, token
+from support.harness import BIN, ServerTest, call, eventually, run
+from support.http_api import request, token, wait_serving
 from support.phones import dial_out
 from support.releases import last_release_programs
 from support.shifted_clock import DAY, ShiftedClock
@@ -127,13 +127,29 @@ class Stays(FrontDesk):
         self.ctl("credit 201 --minutes 1 --take-back --reason 'refund: check-out'")
         self.assertEqual(self.stays("201", "to_bill", "began"), [(10, "log")])
 
-    def test_corrections_and_deletions_end_a_stay_only_before_the_first_note(self):
+    def test_a_reset_takes_no_calls_out_of_the_first_stay(self):
+        self.dial("201", 30)
+        self.ctl("forget minutes --of 201")
+        self.dial("201", 2)
+        self.assertRegex(self.ctl("check-out 201"), "(?s)32 to bill.*A total was cleared.* 2 of 32")
+        self.assertIn("already billed 32 of the 32 minutes", self.ctl("bill"))
+
+    def forget_as_before(self, phone):
+        self.server.stop()
+        self.server.programs = last_release_programs()
+        self.server.start().ctl("forget", "minutes", "--of", phone)
+        self.server.stop()
+        self.server.programs = BIN
+        self.server.start()
+        wait_serving(self.port)
+
+    def test_released_corrections_and_deletions_end_a_stay_only_before_the_first_note(self):
         def end_in_each_way():
             for minutes, reason in (1, "check-out"), (2, "reset"):
                 self.dial("201", minutes)
                 self.correct_as_before("201", "minutes", -minutes, reason)
             self.dial("201", 4)
-            self.server.ctl("forget", "minutes", "--of", "201")
+            self.forget_as_before("201")
             self.dial("201", 8)
             undone = self.correct_as_before("201", "minutes", -8, "check-out")
             self.correct("201", "minutes", 8, f"undo of {undone[:8]}")
