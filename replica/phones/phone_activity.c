@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/request/phone_lock.h"
 #include "common/rules/quota_names.h"
 #include "replica/engine/core/entry_authors.h"
 
@@ -49,6 +50,28 @@ bool phone_stay_is_empty(const struct phone_store *store, const struct stay_note
             return false;
     }
     return true;
+}
+
+static bool is_fraud_quota(const void *arg, const char *name)
+{
+    (void)arg;
+    return strcmp(name, PHONE_LOCK_QUOTA) == 0;
+}
+
+bool phone_has_only_fraud_count(const struct phone_store *store)
+{
+    const struct phone_scope scope = {.core = store->core,
+                                      .country = store->country,
+                                      .may_read = is_fraud_quota,
+                                      .quota = {PHONE_LOCK_QUOTA},
+                                      .quotas = 1};
+    struct phone_facts facts;
+
+    phone_facts_read_totals(&scope, store->phone, &facts);
+    for (size_t i = 0; facts.locked_ms == 0 && i < facts.balances; i++)
+        if (facts.balance[i].amount > 0)
+            return true;
+    return false;
 }
 
 bool phone_is_used_at(const struct phone_store *store, const struct stay_quota *billed,

@@ -12,6 +12,9 @@ bool phone_may_be_ringing(const struct phone_store *store,
 /* Returns true if the phone has no total, and none has changed since the check-out in `note`. */
 bool phone_stay_is_empty(const struct phone_store *store, const struct stay_note *note);
 
+/* Returns true if calls count toward the phone's fraud cap, and have not locked it. */
+bool phone_has_only_fraud_count(const struct phone_store *store);
+
 /* Returns true if `node` wrote the phone's terms, or one of the totals that its check-out concerns.
  * A `node` of NULL means any other than this one. */
 bool phone_is_used_at(const struct phone_store *store, const struct stay_quota *billed,

@@ -28,6 +28,21 @@ static bool matters(const struct phone_request *r, const struct stay_quota *bill
            (!phone_has_called(&r->facts) && takes_calls(r->view, node));
 }
 
+bool stay_peers_are_absent(const struct phone_request *r, const struct stay_quota *billed)
+{
+    const struct network *network = r->view->about.network;
+
+    for (size_t i = 0; network != NULL && i < network_count(network); i++) {
+        struct network_peer peer;
+
+        network_peer(network, i, &peer);
+        if (core_member_is_unresponsive(r->view->core, &peer.key) &&
+            matters(r, billed, &peer.key))
+            return true;
+    }
+    return false;
+}
+
 static json_t *refuse(const struct phone_request *r, const char *refused,
                       const char *node)
 {

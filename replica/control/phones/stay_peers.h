@@ -8,6 +8,10 @@
 #define REPLICA_CONTROL_PHONES_STAY_PEERS_H
 #include "replica/control/phones/phone_request.h"
 
+/* Returns true if a peer that matters has stopped responding. */
+bool stay_peers_are_absent(const struct phone_request *r,
+                           const struct stay_quota *billed);
+
 /* Submits the first write of a stay's end, or refuses the request with a message that begins with
  * `refused`. Returns the handler's result. */
 json_t *stay_peers_write(const struct phone_request *r, const struct stay_quota *billed,

@@ -273,6 +273,10 @@ static bool read_step(const struct control_view *view, const json_t *json,
     request->calendar_at = calendar_at;
     request->store = r->store;
     request->quota = stay_access_quota(r);
+    /* This needs no right: a desk that may not unlock phones also starts each guest at 0. An absent
+     * peer may have a lock. */
+    request->clears_fraud_count = phone_has_only_fraud_count(&r->store) &&
+                                  !stay_peers_are_absent(r, &request->quota);
     phone_request_author(r, request->by);
     note = stay_note_parse(phone_store_note(&r->store, PHONE_NOTE_STAY));
     invalid = parse_number(r, json, &note, request);

@@ -96,6 +96,18 @@ class Stays(FrontDesk):
         self.assertEqual(self.totals("301"), {"outbound": 1})
         self.assert_described()
 
+    def test_the_next_guest_inherits_a_fraud_lock_but_no_calls_toward_it(self):
+        def dial(phone, calls):
+            settings = {"MONTHLY_MINUTES": "500", "FRAUD_CAP": "2,for=1h"}
+            return [dial_out(self.server, phone, settings) for _ in range(calls)]
+
+        for user in "boss", "minutes":
+            self.assertEqual((dial(user, 2), dial(f"hacked-{user}", 3)[-1]), (["allowed"] * 2, "locked"))
+            for phone in user, f"hacked-{user}":
+                self.check_out(phone, {"force": True}, user=user)
+            self.assertEqual(self.http("GET", f"statements/toll-fraud?of={user}&stay=this")["rows"], [])
+            self.assertEqual((dial(user, 3), dial(f"hacked-{user}", 1)), (["allowed", "allowed", "locked"], ["locked"]))
+
     def test_a_site_can_bill_by_its_own_quota(self):
         self.correct("401", "talk", -30, "paid", per="none")
         call(self.server, "count", ("talk", "of=402", "per=month", "by=7", "max=60"))

@@ -56,6 +56,17 @@ class TwoNodes(FetchTest):
         wait_in_sync(self.desk, self.rooms)
         self.assertIn("is checked out (FINAL)", self.desk.ctl("check-out", "204").stdout)
 
+    def test_a_check_out_lifts_no_lock_that_an_unreachable_node_has_set(self):
+        capped = RULES | {"FRAUD_CAP": "1,for=1h"}
+        self.assertEqual(dial_out(self.rooms, "202", capped), "allowed")
+        wait_in_sync(self.desk, self.rooms)
+        self.desk.stop()
+        self.assertEqual(dial_out(self.rooms, "202", capped), "locked")
+        self.rooms.stop()
+        self.desk.start().ctl("check-out", "202", "--ignore-unreachable")
+        wait_in_sync(self.rooms.start(), self.desk)
+        self.assertEqual(dial_out(self.desk, "202", capped), "locked")
+
     def test_a_restarted_node_knows_from_the_log_that_its_peer_takes_calls(self):
         dial(self.rooms, "202")
         wait_in_sync(self.desk, self.rooms)
