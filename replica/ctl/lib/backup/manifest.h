@@ -10,22 +10,8 @@
  * in it. */
 #ifndef REPLICA_CTL_LIB_BACKUP_MANIFEST_H
 #define REPLICA_CTL_LIB_BACKUP_MANIFEST_H
-#include <jansson.h>
-
-#include "replica/ctl/lib/place.h"
-#include "replica/engine/block/crypto.h"
+#include "replica/ctl/lib/manifest_file.h"
 #include "replica/engine/log/wal.h"
-
-enum { MANIFEST_HASH_SIZE = 2 * HASH_BYTES + 1 };
-
-/* Formats the hash of `text` in hexadecimal. */
-void manifest_hash(const char *text, size_t len, char hex[MANIFEST_HASH_SIZE]);
-
-/* As place_put(); ERR_MEMORY. */
-enum err manifest_put(const struct place *place, const json_t *manifest);
-/* Of the backup at path; *manifest is the caller's. What is wrong is told.
- * Errors: ERR_NOT_FOUND, ERR_CORRUPT, ERR_VERSION, ERR_IO, ERR_MEMORY */
-enum err manifest_read(const char *path, json_t **manifest);
 
 /* "end": the place in the log where it ends. */
 enum err manifest_end(const json_t *manifest, struct wal_mark *end);

@@ -66,7 +66,7 @@ enum ctl_exit gap_warnings_for_report(const struct ctl *ctl,
                                       const struct report_result *result)
 {
     advise_on_missing_blocks(&result->completeness);
-    if (!ctl->node.running)
+    if (!ctl->node.running && !ctl->node.is_backup)
         warn_of_log_end(filter, result->completeness.log.last_ms, result->has_peers);
     print(&result->completeness, true);
     return completeness_lacks(&result->completeness, FOR_REPORT, 0, UINT64_MAX)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "replica/ctl/lib/manifest_file.h"
 #include "replica/engine/dir/key.h"
 #include "replica/health/history_fetch.h"
 
@@ -100,6 +101,20 @@ enum ctl_exit history_get_range(struct ctl *ctl, struct history_range *range)
     return CTL_OK;
 }
 
+/* Returns 0 if the manifest cannot be read. The earliest manifests have only the time of the backup. */
+static uint64_t read_backup_end_ms(void)
+{
+    json_t *manifest;
+    uint64_t end_ms = 0;
+
+    if (manifest_read(".", &manifest) == ERR_OK)
+        end_ms = json_get_unsigned(
+            manifest,
+            json_object_get(manifest, "synced_ms") != NULL ? "synced_ms" : "made_ms");
+    json_decref(manifest);
+    return end_ms;
+}
+
 /* The peers come first, so that the range has all that they are known to have sent. */
 enum ctl_exit history_get_node(struct ctl *ctl, struct history_node *node)
 {
@@ -107,6 +122,8 @@ enum ctl_exit history_get_node(struct ctl *ctl, struct history_node *node)
     enum ctl_exit code;
 
     *node = (struct history_node){.now_ms = clock_wall_ms()};
+    if (ctl->node.is_backup)
+        node->backup_end_ms = read_backup_end_ms();
     if (!ctl->node.running)
         return history_get_range(ctl, &node->range);
     code = ctl_request(ctl, ctl_plain_request("peers"), &peers);
