@@ -230,6 +230,7 @@ class Package(unittest.TestCase):
         self.install(newer := machine.put(NEWER_DEB))
         self.assertEqual(timer(), ["disabled", "inactive"])
         self.assertIn("systemctl enable --now tally-backup.timer", doctor())
+        machine.sh("install -d -m 700 /var/backups/tally/tally-2001-01-01.1")  # as root copies a backup back
         machine.run("tallyctl", "-d", self.run_backup_timer("tally-backup", "/var/backups/tally"), "verify")
         self.install(newer, "--reinstall")
         self.assertEqual(timer(), ["enabled", "active"])

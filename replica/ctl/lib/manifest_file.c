@@ -84,6 +84,8 @@ enum err manifest_read(const char *path, json_t **manifest)
     *manifest = NULL;
     snprintf(name, sizeof name, "%s/FORMAT", path);
     fd = open(name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (fd < 0 && errno == EACCES)
+        return err_errno("read", name);
     if (fd < 0) {
         ctl_complain("%s is not a backup: cannot open its FORMAT file: %s", path,
                      strerror(errno));

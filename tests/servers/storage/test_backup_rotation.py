@@ -50,6 +50,21 @@ class Rotation(ServerTest):
         self.assertRegex(done.stderr, "free, but the backup needs .* and must leave")
         self.assertEqual(self.listed(), {first["backup"], file.name})
 
+    def test_a_backup_or_directory_of_another_user_is_named_as_such(self):
+        def rotate():
+            unprivileged = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] * (os.geteuid() == 0)
+            return run(*unprivileged, TALLYCTL, "-d", node.state, "backup", self.backups, "--keep", "1", check=False)
+
+        node = self.counted()
+        copied = self.rotate(node)["backup"]
+        for path, code, cause in (copied, 0, "cannot read .*FORMAT"), (self.backups, 1, f"chown -R .*{self.backups}"):
+            os.chmod(path, 0)
+            self.addCleanup(os.chmod, path, 0o700)
+            done = rotate()
+            self.assertEqual(done.returncode, code, done.stderr)
+            self.assertRegex(done.stderr, cause)
+            self.assertNotRegex(done.stderr, "not a backup|input/output")
+
     def test_status_doctor_and_the_metric_follow_the_last_success(self):
         port = free_port()
         node = self.counted(scripts=f"[metrics]\nlisten = 127.0.0.1:{port}\n")

@@ -4,12 +4,14 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <inttypes.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "common/base/clock.h"
 #include "common/text/quantity.h"
@@ -96,6 +98,20 @@ static enum err list_own(const struct rotation *r, struct entry **list, size_t *
     return ERR_OK;
 }
 
+static bool may_use(const char *dir)
+{
+    const struct passwd *user;
+
+    if (eaccess(dir, R_OK | W_OK | X_OK) == 0 || errno != EACCES ||
+        (user = getpwuid(geteuid())) == NULL)
+        return true;
+    ctl_complain(
+        "the user %s may not write to %s. If that directory has only this node's "
+        "backups, run as root: chown -R %s: %s",
+        user->pw_name, dir, user->pw_name, dir);
+    return false;
+}
+
 enum err rotation_begin(struct rotation *r)
 {
     const time_t now = (time_t)(clock_wall_ms() / 1000);
@@ -108,6 +124,8 @@ enum err rotation_begin(struct rotation *r)
 
     if (mkdir(r->dir, 0700) != 0 && errno != EEXIST)
         return err_errno("create", r->dir);
+    if (!may_use(r->dir))
+        return ERR_REFUSED;
     err = list_own(r, &list, &count);
     if (err != ERR_OK)
         return err;
