@@ -9,6 +9,7 @@
 #include "common/rules/phone_terms.h"
 #include "common/rules/quota_names.h"
 #include "common/text/time_text.h"
+#include "replica/ctl/lib/backup/backup_gaps.h"
 #include "replica/ctl/lib/shell_command.h"
 #include "replica/engine/cluster/join.h"
 #include "replica/engine/dir/gap_files.h"
@@ -20,9 +21,10 @@
  * A retry is dated when it is counted, and may be yet to come. Another gap may cover the calls
  * too: a reinstalled node's calls fall into the restored node's downtime. */
 #define BILL_ONCE                                                                                         \
-    ". A call can be counted days after its end. So first wait until all nodes have been connected "      \
-    "for five minutes, and each Asterisk's backlog is empty: its command 'core show hanguphandlers "      \
-    "all' then has no line with 'unconfirmed'. Compare calls by their call ids, not by their times, "     \
+    ". A call can be counted days after its end. So first wait until each Asterisk's backlog is "         \
+    "empty: its command 'core show hanguphandlers all' then has no line with 'unconfirmed'. "             \
+    "In a cluster, all nodes must also have been connected for five minutes. "                            \
+    "Compare calls by their call ids, not by their times, "                                               \
     "from a day before the gap until now. "                                                               \
     "If Asterisk has logged a command that books a call, use only that command for it. "                  \
     "Bill only the calls that tallyctl statement does not list, and that prepaid credit does not cover. " \
@@ -81,7 +83,7 @@ struct gap_remedy gap_remedy_of(const struct gap_entry *e)
             "restore",
             gap_entry_affects_bills(e)
                 ? "Find the calls of that time in the restored node's former state directory, "
-                  "or in Asterisk's CDRs" BILL_ONCE
+                  "which may be on its former machine, or in Asterisk's CDRs" BILL_ONCE
                 : NOT_BILLED "the restored node's former state directory",
             true};
     case SHORTFALL_UNMERGED:
@@ -208,12 +210,13 @@ static void add_commands(json_t *commands, const struct gap_entry *e,
 }
 
 /* A statement also lists the minutes that credit has paid for. Only a bill subtracts them. */
-static void add_bill(json_t *commands, const struct gap_entry *e, struct source source)
+static void add_bill(json_t *commands, const struct gap_entry *e, struct source source,
+                     const char *bill)
 {
     for (size_t i = 0; i < e->lines.count; i++)
         if (is_first_of_quota(&e->lines, i) &&
             strcmp(quota_of(&e->lines.gap[i]), term_specs[TERM_MINUTES].quota) == 0)
-            add_command(commands, source, "bill", NULL);
+            add_command(commands, source, bill, NULL);
 }
 
 static void add_merged_logs(json_t *commands, const struct gap_entry *e,
@@ -241,31 +244,45 @@ static bool may_include_restore(const struct gap_entry *e)
             (s->cause == SHORTFALL_UNMERGED && s->note.gap.cause == UNMERGED_LOST));
 }
 
-static void
-add_former_logs(json_t *commands, const struct gap_entry *e, const char *state_dir,
-                void (*add)(json_t *, const struct gap_entry *, struct source))
+/* On a new machine, a restore sets aside only the empty directory of the installation. */
+static bool next_dir_of_restore(const char *state_dir, unsigned *next, char dir[PATH_MAX])
+{
+    while (gap_next_old_dir(state_dir, true, next, dir))
+        if (!backup_gaps_log_is_empty(dir))
+            return true;
+    return false;
+}
+
+/* Returns a new array of the directories whose logs may have the gap's calls. */
+static json_t *former_logs(const struct gap_entry *e, const char *state_dir)
 {
     const enum shortfall_cause cause = e->shortfall.cause;
     const bool needs_restores = cause == SHORTFALL_RESTORE || may_include_restore(e);
+    json_t *dirs = json_array();
     char dir[PATH_MAX];
 
     for (unsigned next = 0;
          cause == SHORTFALL_JOIN && gap_next_old_dir(state_dir, false, &next, dir);)
-        add(commands, e, during_gap(e, dir));
-    for (unsigned next = 0;
-         needs_restores && gap_next_old_dir(state_dir, true, &next, dir);)
-        add(commands, e, during_gap(e, dir));
+        json_array_append_new(dirs, json_string_nocheck(dir));
+    for (unsigned next = 0; needs_restores && next_dir_of_restore(state_dir, &next, dir);)
+        json_array_append_new(dirs, json_string_nocheck(dir));
+    return dirs;
 }
 
-json_t *gap_remedy_commands(const struct gap_entry *e)
+json_t *gap_remedy_commands(const struct gap_entry *e, bool has_prices)
 {
     char state_dir[PATH_MAX];
-    json_t *commands = json_array();
+    json_t *commands = json_array(), *dirs, *dir;
+    size_t i;
 
     if (e->shortfall.is_inherited || e->lines.count == 0 ||
         getcwd(state_dir, sizeof state_dir) == NULL)
         return commands;
-    add_former_logs(commands, e, state_dir, add_commands);
+    dirs = former_logs(e, state_dir);
+    json_array_foreach(dirs, i, dir)
+    {
+        add_commands(commands, e, during_gap(e, json_string_value(dir)));
+    }
     /* The calls of a merged log are in the node's own. */
     if (e->shortfall.cause == SHORTFALL_JOIN && !gap_entry_affects_bills(e))
         add_merged_logs(commands, e, state_dir);
@@ -275,7 +292,12 @@ json_t *gap_remedy_commands(const struct gap_entry *e)
                                                 : during_gap(e, state_dir));
     if (e->shortfall.reason == OUTAGE_CALL_ABANDONED)
         add_command(commands, around_gap(e, state_dir), "statement", PREPAID_QUOTA);
-    add_former_logs(commands, e, state_dir, add_bill);
+    json_array_foreach(dirs, i, dir)
+    {
+        add_bill(commands, e, during_gap(e, json_string_value(dir)),
+                 has_prices ? "bill --prices --labels" : "bill");
+    }
+    json_decref(dirs);
     return commands;
 }
 
@@ -289,7 +311,7 @@ const char *gap_remedy_caveat(const struct gap_entry *e)
 
     if (!gap_entry_affects_bills(e) || getcwd(state_dir, sizeof state_dir) == NULL)
         return "";
-    has_restore = gap_next_old_dir(state_dir, true, &(unsigned){0}, dir);
+    has_restore = next_dir_of_restore(state_dir, &(unsigned){0}, dir);
     if (has_restore && may_include_restore(e))
         return "The state directory from before a restore has the calls that the restore lost. "
                "It also repeats earlier calls, so bill each call once. " FORMER_BILL;

@@ -11,8 +11,8 @@ struct gap_remedy gap_remedy_of(const struct gap_entry *e);
 
 /* Returns a new array of the commands that list the usage of the gap's time: first from each former
  * log that may have it, then from the working directory up to now, and last the former logs' bills. It
- * is empty for another node's gap. */
-json_t *gap_remedy_commands(const struct gap_entry *e);
+ * is empty for another node's gap. If `has_prices`, the bills show charges and labels in any format. */
+json_t *gap_remedy_commands(const struct gap_entry *e, bool has_prices);
 /* Returns sentences about the logs that those commands read, followed by a space, or "". */
 const char *gap_remedy_caveat(const struct gap_entry *e);
 /* Returns the words that precede the commands. */

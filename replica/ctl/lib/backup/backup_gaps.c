@@ -130,6 +130,19 @@ static bool scan_log(const char *dir, wal_frame_fn *fn, void *arg, struct wal_en
     return err == ERR_OK && !end->torn;
 }
 
+static enum err refuse_frame(void *arg, const struct wal_frame *frame)
+{
+    (void)arg, (void)frame;
+    return ERR_REFUSED;
+}
+
+bool backup_gaps_log_is_empty(const char *dir)
+{
+    struct wal_end end;
+
+    return scan_log(dir, refuse_frame, NULL, &end) && end.first == 0;
+}
+
 /* Returns true if the log ends at `mark`, apart from the corrections of a restore's --skip. */
 static bool log_ends_at(const char *dir, const struct wal_mark *mark)
 {

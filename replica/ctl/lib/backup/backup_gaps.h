@@ -17,6 +17,8 @@ uint64_t backup_gaps_synced_ms(struct ctl *ctl, uint64_t made_ms);
 /* Copies the gaps and dismissals of the state directory, which must be the working directory, and adds an outage
  * that lasts until made_ms. Call it before place_settle(). Errors: as gap_file_save() */
 enum err backup_gaps_save(const struct place *backup, bool running, uint64_t made_ms);
+/* Returns true if nothing has ever been written to the log of this state directory. */
+bool backup_gaps_log_is_empty(const char *dir);
 /* Returns true if a restore to `state_dir` of a backup that ends at `end` provably loses
  * nothing. The proof is the former directory that was last in use: that was minutes ago, its log
  * adds only skipped numbers to the backup, and no restore since the backup was made at made_ms has
