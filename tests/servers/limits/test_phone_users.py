@@ -55,6 +55,15 @@ class Users(FrontDesk):
                 self.assert_bill(phone, *expected)
         self.assert_described()
 
+    def test_a_stay_has_the_label_of_its_calls(self):
+        self.play(201, "--label Ann", 1, "--remove --label Ben", 2, "--label Cy")
+        self.ctl("check-out 201")
+        for options, labels in ("", ["Cy", "Ben", "Ann"]), ("--by route", ["Ben", "Ann"]):
+            rows = [json.loads(line) for line in self.server.ctl(*f"--json stays 201 --labels {options}".split())
+                    .stdout.splitlines()]
+            self.assertEqual([row["label"] for row in rows][-len(labels):], labels)
+        self.assertIn("label        Ben\n", self.ctl("bill --of 201 --stay last"))
+
     def test_every_writer_of_labels_keeps_the_former_one(self):
         staff = Path(self.folder, "staff.csv")
         staff.write_text("Extension,Name\n201,Dora\n", encoding="ascii")

@@ -92,16 +92,33 @@ void bill_calls_print(const struct ctl *ctl, const struct phone_bills *bills,
 
 /* ---- a stay ---- */
 
-static enum ctl_exit print_stay(struct ctl *ctl, const struct stay *stay)
+static void print_label(struct ctl *ctl, const struct stay_result *result,
+                        const struct history_filter *range)
 {
+    struct phone_users users;
+    const json_t *label = label_column_read_users(ctl, range, &users) == CTL_OK
+                              ? phone_stay_label(result, result->stay, &users,
+                                                 ctl->cmdline->option[CTL_OPT_OF])
+                              : NULL;
+
+    if (label != NULL) {
+        fputs("label        ", stdout);
+        ctl_print_text(json_string_value(label), json_string_length(label));
+        putchar('\n');
+    }
+    json_decref(users.by_phone);
+}
+
+static enum ctl_exit print_stay(struct ctl *ctl, const struct stay_result *result)
+{
+    const struct stay *stay = &result->stay[0];
+    const struct history_filter range = {.has_since = true, .since_ms = stay->from_ms};
     const bool is_priced =
         stay->routes.is_priced && bill_charges_are_wanted(ctl, CHARGES_IN_TABLE);
     json_t *total = minutes_json(stay->minutes, stay->to_bill);
     json_t *of = ctl_key_to_json(ctl->cmdline->option[CTL_OPT_OF]);
     struct label_column labels;
-    const enum ctl_exit code = label_column_load(
-        ctl, &(struct history_filter){.has_since = true, .since_ms = stay->from_ms},
-        &labels);
+    const enum ctl_exit code = label_column_load(ctl, &range, &labels);
     struct printer p;
 
     if (is_priced)
@@ -109,6 +126,7 @@ static enum ctl_exit print_stay(struct ctl *ctl, const struct stay *stay)
     if (code == CTL_OK) {
         if (table_is_text(ctl->format)) {
             phone_stay_print(stay);
+            print_label(ctl, result, &range);
             putchar('\n');
         }
         begin(&p, ctl, &labels, is_priced);
@@ -125,7 +143,7 @@ static enum ctl_exit print_stay(struct ctl *ctl, const struct stay *stay)
 static enum ctl_exit finish_stay(struct ctl *ctl, const struct stay_result *result)
 {
     const struct stay *stay = &result->stay[0];
-    enum ctl_exit code = print_stay(ctl, stay);
+    enum ctl_exit code = print_stay(ctl, result);
 
     phone_stay_warn(stay);
     phone_stays_warn_of_gaps(result);
