@@ -68,6 +68,7 @@ class Plans(ImportTest):
         for key in ("900-*", "06-12*", "49-900*", "212.555*", "9123-4567"):
             with self.subTest(key):
                 findings = self.plan(f"030 1234567\n030 1234568\n{key}")["findings"]
+                self.assertEqual(findings.pop()["kind"], "national")  # The node has no country.
                 self.assertEqual([each["examples"] for each in findings], [[{"line": 3, "text": key}]])
 
     def test_a_client_of_the_last_release_finds_its_members(self):
