@@ -62,6 +62,10 @@ class Overview(ConsoleTest):
         for limit in ("a=9", "b=8", "c=7", "d=6", "support=1", "trunk=4", "trunk=4"):
             self.addCleanup(LimitCall(node, limit).end)
         self.open(DESKTOP, fragment="token=secret-of-monitor")
+        self.wait_text("#identity", "monitor at test")
+        self.assertEqual(self.window.run("""const identity = document.querySelector("#identity");
+            document.querySelectorAll("header nav a").forEach(tab => tab.className = tab.hidden = "");
+            return identity.scrollWidth - identity.clientWidth"""), 0, "the identity fits beside all tabs")
         self.wait("#trunks .key", lambda texts: texts == ["support", "trunk", "d", "c", "b", "a"])
         self.wait("#trunks .usage span", lambda texts: texts[:2] == ["Full: 1 of 1 now", "2 of 4 now"])
         self.wait("#open-calls", lambda texts: texts == ["7"])
