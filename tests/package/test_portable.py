@@ -178,16 +178,32 @@ class Archive(PortableTest):
         loaded = re.findall(r"calling init: (\S+)", trace)
         for pid in machine.sh("pgrep tallyd").split():
             loaded += re.findall(r"(?m) r-xp .* (/\S+)$", machine.sh(f"cat /proc/{pid}/maps"))
-        self.assertEqual({os.path.dirname(path) for path in loaded}, {home("old") + "/lib", home("old") + "/sbin"})
+        self.assertEqual({os.path.dirname(path) for path in loaded},
+                         {home("old") + directory for directory in ("/lib", "/lib/gconv", "/sbin")})
         self.assertEqual(machine.sh(f"readlink /proc/{master_pid(machine)}/exe"), home("old") + "/sbin/tallyd\n")
         self.assertEqual(sorted(machine.sh("env -i /usr/bin/tallyctl when hits 1 -- /usr/bin/env").split()),
                          ["TALLY_COUNTER=hits", "TALLY_TOTAL=2"])
+
+    def test_it_imports_other_encodings_without_the_host_s_converters(self):
+        machine = self.machine
+        install_archive(machine)
+        machine.write("/srv/list.csv", "+49301234567,Müller €\n")
+        machine.sh("""iconv -f UTF-8 -t CP1252 /srv/list.csv >/srv/ansi.csv
+                      iconv -f UTF-8 -t UTF-16 /srv/list.csv >/srv/wide.csv
+                      mount -t tmpfs none /usr/lib/$(uname -m)-linux-gnu/gconv
+                      tallyctl notes ansi --import /srv/ansi.csv --encoding windows-1252 --yes
+                      tallyctl notes wide --import /srv/wide.csv --yes""")
+        for name in "ansi", "wide":
+            self.assertIn("Müller €", machine.sh(f"tallyctl notes {name}"))
+        self.assertEqual(call(machine), (1, "FINAL"))
 
     def test_every_library_is_listed_with_its_version_and_license(self):
         install_archive(self.machine)
         bundled = "/usr/share/doc/tally/bundled"
         rows = [line.split("\t") for line in self.machine.sh(f"tail -n +2 {bundled}/versions.tsv").splitlines()]
-        self.assertEqual(sorted(row[0] for row in rows), sorted(self.machine.sh("ls /opt/tally/current/lib").split()))
+        # The gconv modules are part of the package of libc.so.6.
+        self.assertEqual(sorted(row[0] for row in rows),
+                         sorted(self.machine.sh("ls --ignore=gconv /opt/tally/current/lib").split()))
         for _, package, version, _, _ in rows:
             self.assertEqual(run("dpkg-query", "-W", "-f", "${Version}", package).stdout, version)
         self.machine.sh(f"cd {bundled}; wc common-licenses/LGPL-2.1 " + " ".join(f"{row[1]}.copyright" for row in rows))
@@ -224,7 +240,7 @@ class Archive(PortableTest):
         self.assertEqual(call(machine, "127.0.0.1:4673"), (1, "FINAL"))
         # Purging the Debian package and rebooting leaves this state.
         machine.sh(f"rm {CONF}; systemctl disable --now tally")
-        self.assertRegex(install_archive(machine), r"(?s)tally.conf was missing.*is disabled, so it is not started")
+        self.assertRegex(install_archive(machine), rf"(?s)Created {CONF} .*is disabled, so it is not started")
         machine.sh("systemctl start tally")
         self.assertEqual(call(machine, "127.0.0.1:4673"), (2, "FINAL"))
 

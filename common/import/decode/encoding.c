@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <iconv.h>
 #include <stdint.h>
-#include <stdlib.h>
 
 /* Each row has the name that IANA registers, and glibc's module. deploy/portable/build.sh bundles
  * these modules. As in browsers, ISO-8859-1 is Windows-1252, and GB2312 is GB18030. */
@@ -52,13 +51,8 @@ static iconv_t converter_of(size_t i)
 {
     static iconv_t converters[ENCODINGS];
 
-    if (converters[i] == NULL) {
-        if (encoding_module_directory != NULL)
-            setenv("GCONV_PATH", encoding_module_directory, 1);
+    if (converters[i] == NULL)
         converters[i] = iconv_open("UTF-8", encodings[i].module);
-        if (encoding_module_directory != NULL)
-            unsetenv("GCONV_PATH");
-    }
     return (intptr_t)converters[i] != -1 ? converters[i] : NULL;
 }
 

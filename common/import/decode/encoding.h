@@ -4,9 +4,6 @@
 #define COMMON_IMPORT_DECODE_ENCODING_H
 #include "common/import/decode/text_buffer.h"
 
-/* The portable build defines this as the directory of its own gconv modules. */
-extern const char encoding_module_directory[] __attribute__((weak));
-
 /* Opens all converters, for a process that is about to enter a sandbox. */
 void encoding_open_all(void);
 /* Returns true for a name such as "windows-1250", in any case, and for "utf-8". */
