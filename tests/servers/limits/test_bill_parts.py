@@ -143,10 +143,9 @@ class DamagedLog(TimedTest):
     def test_a_statement_of_minutes_still_advises_fsck(self):
         node = self.timed_node("pbx", "[log]\nsegment-size = 1m\n")
         talk(node, "201", 7)
-        while len(segments := sorted(Path(node.state, "log").glob("*.log"))) < 2:
-            node.log_other_traffic(4000)
+        node.log_other_traffic(4000)
         node.stop()
-        with segments[0].open("r+b") as segment:
+        with min(Path(node.state, "log").glob("*.log")).open("r+b") as segment:
             segment.seek(200000)
             segment.write(b"damage" * 10)
         result = node.ctl("statement", "minutes", "--month", "this", check=False)
