@@ -40,9 +40,13 @@ tables() {
     done | xargs
 }
 
-# emergency_numbers: prints those of the table, one per line.
+# emergency_numbers: prints those of the table, one per line. Without a table, it prints an example.
 emergency_numbers() {
-    sed -n '/^\[tally-country-emergency\]/,/^\[/s/^exten => \([0-9]*\),1,.*/\1/p' "$share/countries/$table.conf"
+    case $table,$code in
+    none,1) echo 911 ;;
+    none,*) echo 112 ;;
+    *) sed -n '/^\[tally-country-emergency\]/,/^\[/s/^exten => \([0-9]*\),1,.*/\1/p' "$share/countries/$table.conf" ;;
+    esac
 }
 
 # parse_country ARGUMENT: sets $code, and $country unless the argument is a calling code.
@@ -111,7 +115,7 @@ emergency_extensions() {
 }
 
 print_optional_extensions() {
-    [ "$code" != 1 ] || cat <<END
+    [ "$code" != 1 ] || [ "$table" = none ] || cat <<END
 
    These lines are optional. Many carriers answer 933 with a test of your emergency address, and callers in a
    hurry dial 1911. Leave out a number that a phone has, and the last two unless phones dial $line for an outside line:
@@ -123,11 +127,31 @@ exten => ${line}1911,1,Goto(emergency-trunk,911,1)
 END
 }
 
-print_emergency_step() {
+print_table_numbers() {
     cat <<END
 
 Emergency numbers of $table: $(emergency_numbers | xargs)
 Check that this list is complete for your site. A locked phone can call no other outside number.
+END
+}
+
+print_missing_table() {
+    echo
+    if [ -z "$country" ] && [ -n "$(tables "$code")" ]; then
+        echo "A calling code selects no table. To use one, run this command with: $(tables "$code" | sed 's/ / or /')"
+    else
+        echo "Tally has no table for ${country:-+$code}, only for: $(tables). To write one, see countries.md."
+    fi
+    cat <<END
+Without a table, you name the routes by hand, and Tally does not know your emergency numbers.
+
+The lines below have $(emergency_numbers) only as an example. Write such lines for each emergency number of your country.
+A locked phone can call no other outside number.
+END
+}
+
+print_emergency_step() {
+    cat <<END
 If a phone has one of these numbers, give it another one, or its calls will go to the emergency services.
 
 1. Give the emergency numbers a route. If you already have one, keep it, add any missing numbers, and mark
@@ -170,17 +194,8 @@ $first_step_note
 END
 }
 
-print_steps_without_table() {
-    echo
-    if [ -z "$country" ] && [ -n "$(tables "$code")" ]; then
-        echo "A calling code selects no table. To use one, run this command with: $(tables "$code" | sed 's/ / or /')"
-    else
-        echo "Tally has no table for ${country:-+$code}, only for: $(tables). To write one, see countries.md."
-    fi
+print_route_step_without_table() {
     cat <<END
-Without a table, you name the routes by hand.
-
-1. Give all emergency numbers of your country a route, as under "Emergency calls" in recipes.md.
 
 2. In each outbound route, put the first two of these lines immediately before every Dial() to a trunk. Keep
    your own Dial(), and add the option U(tally-answered), as in the third line:
@@ -228,9 +243,12 @@ END
 print_steps() {
     printf '\n%s\n' "Now edit Asterisk's extensions.conf. The pages named below are in ${share%/*}/doc/tally."
     if [ "$table" = none ]; then
-        print_steps_without_table
+        print_missing_table
+        print_emergency_step
+        print_route_step_without_table
         print_last_steps TALLY_FRAUD_CAP=10,for=1h,route=abroad
     else
+        print_table_numbers
         print_emergency_step
         print_route_step
         print_last_steps TALLY_FREE_ROUTES=freephone 'TALLY_FRAUD_CAP=10,for=1h,route=abroad&premium&unknown'

@@ -32,7 +32,7 @@ class Countries(DoctorTest):
 
     def load(self, routes, country="AT", incoming="exten => _X.,1,Dial(PJSIP/201)\n", **settings):
         """The trunks' context takes every number, and Asterisk would keep the globals of an earlier test."""
-        routes += TRUNK * ("emergency-trunk" in routes)
+        routes += TRUNK * ("Goto(emergency-trunk" in routes)
         self.office.pbx.use(
             self.node_, f"[from-pstn]\n{incoming}[sentinel]\nexten => s,1,Answer()\n[from-internal]\n{routes}",
             [BASE_INCLUDE, *[f"countries/{country}.conf"] * bool(country)],
@@ -94,6 +94,23 @@ class Countries(DoctorTest):
             routes = emergency(*AUSTRIA) + OUTBOUND + TRUNK.replace("PJSIP/${EXTEN}@trunk1", dial)
             self.assertWarnings(routes.replace("emergency-trunk", "sos"), *(
                 f"warn the emergency route _X. in [sos] dials the endpoint {name}" for name in expected))
+
+    def test_without_a_table_112_or_911_needs_a_route(self):
+        missing = "warn found no emergency route for 112 or 911 in [from-internal], so emergency calls can fail"
+        for routes in ALL_NUMBERS + TRUNK, emergency("122") + ALL_NUMBERS, emergency("112", digit="0") + OUTSIDE_LINE:
+            self.assertWarnings(routes, f"{missing} or be refused", country=None)
+        self.assertWarnings(ALL_NUMBERS, NO_ROUTE, country=None)
+        for number in "112", "911":
+            self.load(emergency(number) + ALL_NUMBERS, country=None)
+            self.assertRegex(self.doctor("emergency"), f"^ok phones can call {number}. To have your other .*$")
+        self.assertWarnings((emergency("112") + OUTBOUND + TRUNK.replace("trunk1", "carrier"))
+                            .replace("emergency-trunk", "sos"),
+                            "warn the emergency route _X. in [sos] dials the endpoint carrier", country=None)
+
+    def test_a_list_of_emergency_numbers_is_checked_without_a_table(self):
+        japan = "[tally-country-emergency]\nexten => 110,1,Return(emergency)\nexten => 119,1,Return(emergency)\n"
+        self.assertWarnings(emergency("110", "119") + ALL_NUMBERS + japan, country=None)
+        self.assertWarnings(emergency("110", "112") + ALL_NUMBERS + japan, warning(["119"], ORDINARY), country=None)
 
     def test_a_route_that_removes_the_outside_line_digit_only_in_its_dial_is_named(self):
         def route(pattern, dialed, name="auto"):

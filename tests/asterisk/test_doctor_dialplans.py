@@ -49,7 +49,8 @@ class Dialplans(DoctorTest):
             "exten => _1XX,hint,Custom:phone\n" + EMERGENCY + OUTBOUND,
             EMERGENCY + "include => outbound" + AT_NIGHT + "include => table\n[table]\n" + SWITCH,
             "include => night" + AT_NIGHT + EMERGENCY + "[night]\nexten => 9,1,Hangup()\n",
-            "exten => _911X,1,Goto(emergency,${EXTEN:1},1)\n" + ROUTE.replace("_X.", "_9X."),
+            "exten => _911X,1,Goto(emergency,${EXTEN:1},1)\nexten => 112,1,Goto(emergency,112,1)\n" +
+            ROUTE.replace("_X.", "_9X."),
             "exten => _X.,1,Goto(on)\n same => n,Hangup()\n same => n(on),Goto(all,${EXTEN},1)\n[all]\n" + EMERGENCY,
             EMERGENCY + OUTBOUND + "[from-pstn]\nexten => _X.,1,Goto(from-internal,01715550100,1)\n",
             EMERGENCY + OUTBOUND + "[other-site]\nexten => 911,1,Set(__TALLY_EMERGENCY=1)\n"]))

@@ -72,7 +72,8 @@ class OnAsterisk(Shared, DoctorTest):
                  "other": "set_var=TALLY_EMERGENCY_TRUNK=1"}
         self.use(**RULES)
         self.assertEqual(self.findings("emergency"), "")
-        self.assertNotIn("pjsip show endpoint", read(self.folder, "asterisk.commands"))
+        # Only the emergency route's trunk is looked up.
+        self.assertNotRegex(read(self.folder, "asterisk.commands"), "pjsip show endpoint (?!trunk1)")
         self.extend_pjsip("".join(f"[{name}](endpoint)\n{line}\n" for name, line in lines.items()))
         self.assertRegex(self.findings("emergency"), r"^warn TALLY_EMERGENCY .* endpoints: lift\. .*$")
 

@@ -72,14 +72,15 @@ class SetupRoutes(DocumentedPbxTest):
                 self.check_emergency_route(country)
 
     def test_the_route_for_other_countries_knows_the_own_calling_code(self):
-        route, variables, include = self.set_up("NL")
+        direct, _, trunk, route, variables, include = self.set_up("NL")
         self.assertEqual(route, example("countries.md", "Set(ROUTE="))
-        self.load("[from-internal]\n" + example("recipes.md", "TALLY_EMERGENCY") + as_route("_[+0]X.", route) +
-                  variables + include)
+        self.load(f"[from-internal]\n{direct}{as_route('_[+0-9]X.', route)}{trunk}{variables}{include}")
         numbers = ["0205550100", "0031205550100", "+31205550100", LONDON, "+3225550100"]
         self.assertEqual([self.carrier_gets("201", number) for number in numbers], numbers)
         self.wait_ended("201")
         self.assertRegex(self.shell.run("tallyctl bill --by route"), r"201 +abroad +2 .*\n.*201 +national +3 ")
+        self.shell.run("tallyctl lock 202 --force")
+        self.assertEqual([self.carrier_gets("202", number) for number in ("112", LONDON)], ["112", None])
 
     def load_classes(self, custom=""):
         direct, _, trunk, route, variables, include = self.set_up("DE")

@@ -176,6 +176,7 @@ static void check_configuration(char *text)
     reported = emergency_check_listed(&d, &console, entries);
     emergency_check_reach(&d, &console, entries, reported);
     json_decref(reported);
+    emergency_check_unlisted(&d, &console, entries);
     emergency_check_trunks(&d, &console);
     bypasses_check_unruled(&d, &console, entries);
     (void)country_table_lookup(&console, "18765550100");

@@ -157,8 +157,15 @@ class SetupCommand(ServerTest):
             self.conf.write_text(shipped)
             output = self.set_up(argument)
             self.assertEqual(self.settings(), {"country": "31"})
-            self.assertIn(f"```dialplan\n{printed_blocks(output)[0]}```", text_of("deploy/docs/countries.md"))
+            self.assertIn(f"```dialplan\n{printed_blocks(output)[3]}```", text_of("deploy/docs/countries.md"))
             self.assertNotIn("auto", "".join(printed_blocks(output)))
+
+    def test_without_a_table_it_prints_an_emergency_route_as_an_example(self):
+        for country, number, digit in ("NL", "112", "0"), ("JM", "911", "9"):
+            output = self.set_up(country)
+            self.assertIn(f"{number} only as an example", output)
+            self.assertEqual(re.findall(r"exten => (\d+),1,Goto\(emergency-trunk,(\d+),1\)", output),
+                             [(number, number), (digit + number, number)])
 
     def test_a_calling_code_keeps_the_table_and_another_country_removes_it(self):
         self.assertIn("run this command with: CA or US\n", self.set_up("1"))

@@ -173,23 +173,34 @@ static void check_limits(struct doctor *d, const char *globals, bool has_context
         doctor_say(d, "asterisk", NULL, "limit uses the watcher");
 }
 
+/* `entries` has the contexts in which calls begin. */
+static void check_own_emergency_routes(struct doctor *d, struct dialplan_console *console,
+                                       const json_t *entries, bool has_rules)
+{
+    const size_t lines = json_array_size(d->lines);
+    json_t *reported = emergency_check_listed(d, console, entries);
+
+    if (has_rules)
+        emergency_check_reach(d, console, entries, reported);
+    /* A route that is missing, or that calls miss, already has its warning. */
+    if (has_rules && json_array_size(d->lines) == lines &&
+        emergency_has_route(dialplan_read_all(console)))
+        emergency_check_unlisted(d, console, entries);
+    emergency_check_trunks(d, console);
+    if (has_rules)
+        bypasses_check_unruled(d, console, entries);
+    json_decref(reported);
+}
+
 static void check_emergency(struct doctor *d, struct dialplan_console *console,
                             struct modules *modules, const struct features *used)
 {
     struct emergency_search search = {.doctor = d, .entries = json_object()};
-    json_t *reported = NULL;
 
     config_visit_all(console_output(console, "config list"), emergency_search_setting,
                      &search);
-    if (used->country_table) {
-        reported = emergency_check_listed(d, console, search.entries);
-        emergency_check_trunks(d, console);
-    }
-    if (used->rules.any && !freepbx_is_present(console)) {
-        emergency_check_reach(d, console, search.entries, reported);
-        bypasses_check_unruled(d, console, search.entries);
-    }
-    json_decref(reported);
+    if ((used->country_table || used->rules.any) && !freepbx_is_present(console))
+        check_own_emergency_routes(d, console, search.entries, used->rules.any);
     if (search.in_pjsip && emergency_check_endpoints(d, console) && used->rules.any)
         modules_warn_for_marked_endpoints(modules);
     emergency_check_overload(d, console_output(console, "pjsip show settings"),

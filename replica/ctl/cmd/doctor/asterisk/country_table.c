@@ -3,9 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define LOOKUP    "tally-country"
-#define EMERGENCY LOOKUP "-emergency"
-#define AUTO      "auto"
+#define LOOKUP "tally-country"
+#define AUTO   "auto"
 
 enum { JUMPS_MAX = 10 };
 
@@ -40,12 +39,19 @@ bool country_table_is_loaded(struct dialplan_console *console)
     return listing_next(&table, LISTING_EXTENSION);
 }
 
+bool country_table_lists_emergency_numbers(struct dialplan_console *console)
+{
+    struct listing list = dialplan_read(console, COUNTRY_EMERGENCY_LIST);
+
+    return listing_next(&list, LISTING_EXTENSION);
+}
+
 json_t *country_table_emergency_numbers(struct dialplan_console *console)
 {
     json_t *numbers = json_object();
     char number[DIAL_NUMBER_SIZE];
 
-    for (struct listing l = dialplan_read(console, EMERGENCY);
+    for (struct listing l = dialplan_read(console, COUNTRY_EMERGENCY_LIST);
          listing_next(&l, LISTING_EXTENSION);)
         for (unsigned i = 0; dial_pattern_number(l.name, i, number); i++)
             json_object_set_new(numbers, number, json_true());

@@ -9,6 +9,7 @@
 
 #define COUNTRY_SETUP           "/usr/share/tally/setup.sh"
 #define COUNTRY_EMERGENCY_ROUTE "emergency"
+#define COUNTRY_EMERGENCY_LIST  "tally-country-emergency"
 #define COUNTRY_OVERRIDES       "tally-country-custom"
 #define COUNTRY_TABLE           "tally-country-table"
 
@@ -18,6 +19,8 @@ bool country_route_is_auto(struct slice route);
 bool country_route_is_standard(struct slice route);
 
 bool country_table_is_loaded(struct dialplan_console *console);
+/* The administrator can also write this list without the rest of a table. */
+bool country_table_lists_emergency_numbers(struct dialplan_console *console);
 
 /* These return a new object with a key for each result, in the table's order. */
 json_t *country_table_emergency_numbers(struct dialplan_console *console);

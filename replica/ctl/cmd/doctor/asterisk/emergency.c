@@ -20,9 +20,14 @@ static bool dialplan_sets(struct listing step, const char *variable)
     return false;
 }
 
+bool emergency_has_route(struct listing dialplan)
+{
+    return dialplan_sets(dialplan, EMERGENCY_MARK);
+}
+
 void emergency_check_routes(struct doctor *d, struct listing dialplan)
 {
-    if (dialplan_sets(dialplan, EMERGENCY_MARK))
+    if (emergency_has_route(dialplan))
         return;
     if (asterisk_hides_steps(dialplan))
         doctor_warn(

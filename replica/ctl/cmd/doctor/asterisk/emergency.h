@@ -9,13 +9,15 @@
 #define EMERGENCY_CHECK "emergency"
 #define EMERGENCY_MARK  "TALLY_EMERGENCY"
 
+/* Returns true if a step outside Tally's contexts marks an emergency call. */
+bool emergency_has_route(struct listing dialplan);
 /* These warn if no route is an emergency route. */
 void emergency_check_routes(struct doctor *d, struct listing dialplan);
 void emergency_check_freepbx_routes(struct doctor *d, struct dialplan_console *console);
 /* Warns of each Emergency route of FreePBX whose numbers an earlier, ordinary route takes. */
 void emergency_check_route_order(struct doctor *d, const struct route_table *table);
 
-/* These two are for plain Asterisk. The keys of `entries` are the contexts in which calls begin. */
+/* These three are for plain Asterisk. The keys of `entries` are the contexts in which calls begin. */
 
 /* Warns of the country table's emergency numbers that phones cannot call, that ring a phone, or that
  * pass the rules. Returns a new object, which maps each context with a warning to an object whose
@@ -26,6 +28,10 @@ json_t *emergency_check_listed(struct doctor *d, struct dialplan_console *consol
  * result of emergency_check_listed(), has that number. */
 void emergency_check_reach(struct doctor *d, struct dialplan_console *console,
                            const json_t *entries, const json_t *reported);
+/* If the dialplan lists no emergency numbers, warns of each context in which phones can call
+ * neither 112 nor 911, or else reports that no other number was checked. */
+void emergency_check_unlisted(struct doctor *d, struct dialplan_console *console,
+                              const json_t *entries);
 
 /* Warns of each PJSIP endpoint that an emergency route of plain Asterisk dials, and that does not exist. */
 void emergency_check_trunks(struct doctor *d, struct dialplan_console *console);

@@ -1,5 +1,5 @@
 /* replica/ctl/cmd/doctor/asterisk/emergency_listed.c: Checks that phones can call each emergency number that
- * the country table lists. */
+ * the country table lists. Without such a list, they must be able to call 112 or 911. */
 #include <stdio.h>
 
 #include "replica/ctl/cmd/doctor/asterisk/country_table.h"
@@ -9,6 +9,7 @@
 
 #define ADD_ROUTE \
     "add their emergency route to that context, as " COUNTRY_SETUP " prints it"
+#define LIST_NUMBERS "list them in [" COUNTRY_EMERGENCY_LIST "], as in countries.md"
 
 enum problem {
     RINGS_PHONE,
@@ -44,6 +45,10 @@ struct context {
     bool has_emergency_route, has_outbound_route;
     char line_digit; /* for an outside line, or '\0' */
 };
+
+/* Checks one context in which phones dial, and adds to the object `results`. */
+typedef void context_check(struct doctor *d, struct dialplan_console *console,
+                           const struct context *context, json_t *results);
 
 /* ---- the phones' contexts ---- */
 
@@ -128,19 +133,27 @@ static enum problem problem_of(struct emergency_call call)
                                                                  : UNREACHABLE;
 }
 
-/* Adds the number to `found`, with its problem, if it has one. The number must work for callers
- * with any caller ID, and for those whom an extension singles out. */
-static void check_number(struct dialplan_console *console, const char *context,
-                         const char *number, json_t *found)
+/* The number must work for callers with any caller ID, and for those whom an extension singles out. */
+static enum problem trace_number(struct dialplan_console *console, const char *context,
+                                 const char *number)
 {
-    enum problem problem =
+    const enum problem problem =
         problem_of(emergency_call_trace(console, context, number, true));
     const struct emergency_call anonymous =
         emergency_call_trace(console, context, number, false);
 
     /* Each phone may have a route of its own, for the sake of its location. */
-    if (problem == NO_PROBLEM && anonymous.fate != CALL_UNMATCHED)
-        problem = problem_of(anonymous);
+    return problem == NO_PROBLEM && anonymous.fate != CALL_UNMATCHED
+               ? problem_of(anonymous)
+               : problem;
+}
+
+/* Adds the number to `found`, with its problem, if it has one. */
+static void check_number(struct dialplan_console *console, const char *context,
+                         const char *number, json_t *found)
+{
+    enum problem problem = trace_number(console, context, number);
+
     if (problem == NO_PROBLEM &&
         asterisk_find_endpoint(console_output(console, "pjsip list endpoints"),
                                (struct slice){number, strlen(number)})
@@ -171,8 +184,8 @@ static void report(struct doctor *d, const char *context, json_t *found,
                     numbers, shown, wordings[problem].predicate);
 }
 
-static void check_context(struct doctor *d, struct dialplan_console *console,
-                          const struct context *context, json_t *reported)
+static void check_listed(struct doctor *d, struct dialplan_console *console,
+                         const struct context *context, json_t *reported)
 {
     json_t *listed = country_table_emergency_numbers(console), *found = json_object();
     char with_digit[DIAL_NUMBER_SIZE];
@@ -194,9 +207,31 @@ static void check_context(struct doctor *d, struct dialplan_console *console,
     json_decref(listed);
 }
 
+/* Most countries have one of these two numbers. Maps each number that works to true. */
+static void check_unlisted(struct doctor *d, struct dialplan_console *console,
+                           const struct context *context, json_t *working)
+{
+    static const char *const numbers[] = {"112", "911", NULL};
+    char shown[DIALPLAN_NAME_SIZE];
+    bool one_works = false;
+
+    for (const char *const *number = numbers; *number != NULL; number++)
+        if (trace_number(console, context->name, *number) == NO_PROBLEM) {
+            json_object_set_new(working, *number, json_true());
+            one_works = true;
+        }
+    doctor_copy_line(shown, sizeof shown, context->name);
+    if (!one_works && !console->failed)
+        doctor_warn(
+            d, EMERGENCY_CHECK,
+            "found no emergency route for 112 or 911 in [%s], so emergency calls can fail or be refused: " ADD_ROUTE
+            ". If your country has other emergency numbers, " LIST_NUMBERS,
+            shown);
+}
+
 /* Calls also begin in the trunks' contexts, which have no routes. Returns false if no entry has one. */
 static bool check_entries(struct doctor *d, struct dialplan_console *console,
-                          const json_t *entries, json_t *reported)
+                          const json_t *entries, context_check *check, json_t *results)
 {
     char name[DIALPLAN_NAME_SIZE];
     bool has_phones = false;
@@ -210,7 +245,7 @@ static bool check_entries(struct doctor *d, struct dialplan_console *console,
         context = read_context(console, l.context);
         if (context.has_emergency_route || context.has_outbound_route ||
             can_call_out(console, name)) {
-            check_context(d, console, &context, reported);
+            check(d, console, &context, results);
             has_phones = true;
         }
     }
@@ -219,23 +254,54 @@ static bool check_entries(struct doctor *d, struct dialplan_console *console,
 
 /* Endpoints in a realtime database name their contexts in no file. */
 static void check_likely_entries(struct doctor *d, struct dialplan_console *console,
-                                 json_t *reported)
+                                 context_check *check, json_t *results)
 {
     for (struct listing l = dialplan_read_all(console);
          listing_next(&l, LISTING_CONTEXT);) {
         const struct context context = read_context(console, l.context);
 
         if (context.has_emergency_route && context.has_outbound_route)
-            check_context(d, console, &context, reported);
+            check(d, console, &context, results);
     }
+}
+
+/* Returns the results in a new object. */
+static json_t *check_phones(struct doctor *d, struct dialplan_console *console,
+                            const json_t *entries, context_check *check)
+{
+    json_t *results = json_object();
+
+    if (!check_entries(d, console, entries, check, results))
+        check_likely_entries(d, console, check, results);
+    return results;
 }
 
 json_t *emergency_check_listed(struct doctor *d, struct dialplan_console *console,
                                const json_t *entries)
 {
-    json_t *reported = json_object();
+    return country_table_lists_emergency_numbers(console)
+               ? check_phones(d, console, entries, check_listed)
+               : json_object();
+}
 
-    if (!check_entries(d, console, entries, reported))
-        check_likely_entries(d, console, reported);
-    return reported;
+void emergency_check_unlisted(struct doctor *d, struct dialplan_console *console,
+                              const json_t *entries)
+{
+    const size_t lines = json_array_size(d->lines);
+    json_t *working;
+
+    if (country_table_lists_emergency_numbers(console))
+        return;
+    working = check_phones(d, console, entries, check_unlisted);
+    if (json_array_size(d->lines) == lines && json_object_size(working) == 0)
+        doctor_say(d, EMERGENCY_CHECK, NULL,
+                   "not checked: found no context in which phones dial outside numbers");
+    else if (json_array_size(d->lines) == lines)
+        doctor_say(
+            d, EMERGENCY_CHECK, NULL,
+            "phones can call %s. To have your other emergency numbers checked, " LIST_NUMBERS,
+            json_object_size(working) > 1
+                ? "112 and 911"
+                : json_object_iter_key(json_object_iter(working)));
+    json_decref(working);
 }
