@@ -32,6 +32,8 @@ struct doctor {
     /* The routes on which the local Asterisk bills calls, each with its site's prefix or "". NULL
      * if they are unknown. */
     json_t *billed_routes;
+    bool
+        has_hidden_routes; /* It may bill further routes, whose names its dialplan does not show. */
     bool ill;
 };
 

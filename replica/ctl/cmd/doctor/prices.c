@@ -111,10 +111,13 @@ void doctor_prices(struct doctor *d)
         check_calls(d, &prices, &node);
         check_dialplan(d, &prices, node.now_ms);
         if (json_array_size(d->lines) == lines)
-            doctor_say(d, CHECK, NULL, "%s a price",
-                       d->billed_routes != NULL
-                           ? "all billed routes and recent calls have"
-                           : "all recent calls have");
+            doctor_say(d, CHECK, NULL, "all %srecent calls have a price%s",
+                       d->billed_routes != NULL && !d->has_hidden_routes
+                           ? "billed routes and "
+                           : "",
+                       d->has_hidden_routes
+                           ? "; routes that the dialplan computes are not checked"
+                           : "");
     }
     json_decref(node.peers);
     prices_clear(&prices);

@@ -11,6 +11,7 @@
 #include "replica/billing/prices.h"
 #include "replica/ctl/cmd/doctor/asterisk/country_table.h"
 #include "replica/ctl/cmd/doctor/asterisk/freepbx_module.h"
+#include "replica/ctl/cmd/doctor/asterisk/route_names.h"
 #include "replica/ctl/cmd/doctor/asterisk/rules_dialplan.h"
 #include "replica/ctl/cmd/doctor/asterisk/site_prefix.h"
 
@@ -93,6 +94,7 @@ static void add_route(struct inspection *in, const struct route_pattern *pattern
         route_of(name, in->table->is_freepbx ? pattern->route : (struct slice){"", 0});
     const struct route *alike = NULL;
 
+    in->doctor->has_hidden_routes |= slice_has_any(name, "$");
     if (slice_has_any(name, "$") || route_table_plan(in->table, pattern).is_free)
         return;
     for (size_t i = in->count; i-- > 0;) {
@@ -215,20 +217,24 @@ static void add_own_routes(struct inspection *in)
 {
     const char *emergency =
         NULL; /* the name of the last extension that marks its calls */
+    const struct listing dialplan = dialplan_read_all(in->table->console);
 
-    for (struct listing step = dialplan_read_all(in->table->console);
-         listing_next(&step, LISTING_STEP);) {
-        const struct slice name =
-            dialplan_argument(dialplan_after(step.arguments, RULES_CALL), 1);
+    in->doctor->has_hidden_routes |= asterisk_hides_steps(dialplan);
+    for (struct listing step = dialplan, previous = {0};
+         listing_next(&step, LISTING_STEP); previous = step) {
+        const struct route_names names = route_names_find(&previous, &step);
 
         if (listing_sets(&step, "TALLY_EMERGENCY"))
             emergency = step.name.at;
         if (step.name.at == emergency)
             continue;
-        if (country_route_is_auto(name))
-            add_auto_routes(in, step);
-        else if (name.at != NULL && name.len > 0)
-            add_route(in, &(struct route_pattern){.steps = step, .route = name}, name);
+        in->doctor->has_hidden_routes |= names.has_computed;
+        for (const struct slice *name = names.at; name < names.at + names.count; name++)
+            if (country_route_is_auto(*name))
+                add_auto_routes(in, step);
+            else
+                add_route(in, &(struct route_pattern){.steps = step, .route = *name},
+                          *name);
     }
 }
 

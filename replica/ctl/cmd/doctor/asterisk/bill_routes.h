@@ -7,7 +7,7 @@
 #include "replica/ctl/cmd/doctor/doctor.h"
 
 /* Warns about names that are stored alike or as empty. If the rules store dialed numbers, it also
- * warns if a name can shorten them. It sets d->billed_routes. */
+ * warns if a name can shorten them. It sets d->billed_routes and d->has_hidden_routes. */
 void bill_routes_check(struct doctor *d, const struct route_table *table,
                        bool stores_numbers);
 /* Writes the name under which bills and prices have the pattern's route. It may be empty. */

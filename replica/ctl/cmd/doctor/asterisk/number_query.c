@@ -37,7 +37,7 @@ bool doctor_accepts_number(const char *dialed)
 
 /* Returns true if the number is barred. */
 static bool report_barring(struct doctor *d, const struct rules_plan *plan,
-                           const char *number)
+                           const char *number, bool knows_route)
 {
     if (plan->is_barred) {
         doctor_say(d, NUMBER_CHECK, NULL, "barred by TALLY_BARRED_ROUTES");
@@ -56,7 +56,7 @@ static bool report_barring(struct doctor *d, const struct rules_plan *plan,
             return true;
         }
     }
-    doctor_say(d, NUMBER_CHECK, NULL, "not barred");
+    doctor_say(d, NUMBER_CHECK, NULL, knows_route ? "not barred" : "on no barred list");
     return false;
 }
 
@@ -106,7 +106,7 @@ static void report_call(struct doctor *d, const struct route_table *table,
     else
         doctor_say(d, NUMBER_CHECK, NULL, "%s takes the route %s%s%s", found.called,
                    route, *original != '\0' ? ", which overrides " : "", original);
-    if (!report_barring(d, &plan, found.called) && plan.fraud_cap.counts)
+    if (!report_barring(d, &plan, found.called, p.route.len > 0) && plan.fraud_cap.counts)
         doctor_say(d, NUMBER_CHECK, NULL, "counts toward the fraud cap");
     if (p.route.len > 0)
         report_price(d, table, &p, &plan);

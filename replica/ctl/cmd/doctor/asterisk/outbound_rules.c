@@ -116,6 +116,36 @@ static void warn_if_unknown(struct doctor *d, const char *line)
 
 /* ---- the settings ---- */
 
+/* PBXs in several countries may share a setting, and the US has no route `mobile`. So another
+ * table's name is only a warning. */
+static void report_missing_route(struct inspection *in, struct slice name,
+                                 const char *shown)
+{
+    const char *variable = rules_setting_specs[in->setting].variable;
+    const bool has_table = country_table_is_loaded(in->console);
+
+    if (!asterisk_find_routes(in->dialplan, name).has_auto)
+        doctor_say(
+            in->doctor, RULES_CHECK,
+            "use the name that follows the number in Gosub(tally-rules,s,1(NUMBER,ROUTE)), or pass auto there, "
+            "with a country table that has this route (countries.md)",
+            "%s names the route %s, but no extension passes this name to tally-rules",
+            variable, shown);
+    else if (has_table && country_route_is_standard(name))
+        doctor_warn(
+            in->doctor, RULES_CHECK,
+            "%s names the route %s, which this PBX's country table gives to no number",
+            variable, shown);
+    else
+        doctor_say(
+            in->doctor, RULES_CHECK,
+            has_table
+                ? "use a name of the country table: freephone, national, mobile, service, premium, abroad or unknown"
+                : LOAD_TABLE,
+            "%s names the route %s, but no extension passes this name to tally-rules, and no country table has it",
+            variable, shown);
+}
+
 static void check_route(struct inspection *in, struct slice name, const char *shown)
 {
     const char *variable = rules_setting_specs[in->setting].variable;
@@ -137,25 +167,12 @@ static void check_route(struct inspection *in, struct slice name, const char *sh
                 "use the ID at the end of the route's URL under Connectivity > Outbound Routes"),
             "%s names the route %s, but FreePBX has no route with this ID", variable,
             shown);
-    else if (!route.exists && asterisk_hides_steps(in->dialplan))
-        doctor_warn(
-            in->doctor, RULES_CHECK,
-            "cannot tell whether the route %s of %s exists, because " HIDDEN_STEPS, shown,
-            variable);
-    else if (!route.exists && asterisk_find_routes(in->dialplan, name).has_auto)
-        doctor_say(
-            in->doctor, RULES_CHECK,
-            country_table_is_loaded(in->console)
-                ? "use a name of the country table: freephone, national, mobile, service, premium, abroad or unknown"
-                : LOAD_TABLE,
-            "%s names the route %s, but no extension passes this name to tally-rules, and no country table has it",
-            variable, shown);
+    else if (!route.exists && route.doubt != NULL)
+        doctor_warn(in->doctor, RULES_CHECK,
+                    "cannot tell whether the route %s of %s exists, because %s", shown,
+                    variable, route.doubt);
     else if (!route.exists)
-        doctor_say(
-            in->doctor, RULES_CHECK,
-            "use the name that follows the number in Gosub(tally-rules,s,1(NUMBER,ROUTE))",
-            "%s names the route %s, but no extension passes this name to tally-rules",
-            variable, shown);
+        report_missing_route(in, name, shown);
     else if (route.is_emergency && in->setting != RULES_FREE_ROUTES)
         doctor_say(
             in->doctor, RULES_CHECK,
@@ -357,6 +374,11 @@ static struct rules_obstacle check_own_routes(struct inspection *in)
         doctor_warn(
             in->doctor, RULES_CHECK,
             "a route passes auto to tally-rules, but no country table is loaded, so its calls are billed under the name auto: " LOAD_TABLE);
+    if (routes.any && !routes.has_auto && !routes.has_computed &&
+        country_table_is_loaded(in->console))
+        doctor_say(
+            in->doctor, RULES_CHECK, NULL,
+            "the country table names no call's route, because no extension passes auto to tally-rules");
     warn_of_route(
         in, routes.keeps_digit,
         "removes the first digit in its Dial(), but passes it to tally-rules, so national calls can count as "

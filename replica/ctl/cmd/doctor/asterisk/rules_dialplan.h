@@ -15,6 +15,8 @@ struct rules_obstacle {
 
 struct rules_route {
     bool exists, is_emergency, is_intra_company;
+    /* Why the route may exist although it was not found. It is static, or NULL. */
+    const char *doubt;
 };
 
 /* ---- rules_on_freepbx.c ---- */
@@ -39,7 +41,8 @@ struct asterisk_routes {
     bool lacks_answer;  /* one of those has a Dial(), but no U(tally-answered) */
     bool has_emergency; /* one of those sets TALLY_EMERGENCY */
     bool has_auto;      /* one of those passes `auto` as the route */
-    bool may_have_name; /* one of those passes `name`, or a variable, as another route */
+    bool has_name;      /* one of those passes `name` as another route */
+    bool has_computed;  /* one of those passes a route that the listing does not show */
     /* One of those has U(tally-answered) for only some trunks. */
     bool has_unmetered_trunk;
     /* Each of these is the name of one such extension, or empty. */

@@ -1,6 +1,8 @@
 /* replica/ctl/cmd/doctor/asterisk/rules_on_asterisk.c: Finds the extensions that call tally-rules in a
- * dialplan that the administrator wrote. What depends on a variable is assumed to be right. */
+ * dialplan that the administrator wrote. Options of Dial() that depend on a variable are assumed to
+ * be right. */
 #include "replica/ctl/cmd/doctor/asterisk/country_table.h"
+#include "replica/ctl/cmd/doctor/asterisk/route_names.h"
 #include "replica/ctl/cmd/doctor/asterisk/rules_dialplan.h"
 
 #define LIMIT_CALL "tally-outbound,s,1("
@@ -16,10 +18,21 @@ struct extension {
         looks_up_exten; /* The last tally-rules passes the whole ${EXTEN} to the table. */
 };
 
-static bool may_be(struct slice text, struct slice name)
+static bool is_name(struct slice text, struct slice name)
 {
-    return slice_has_any(text, "$") || (name.len > 0 && text.len == name.len &&
-                                        strncasecmp(text.at, name.at, name.len) == 0);
+    return name.len > 0 && text.len == name.len &&
+           strncasecmp(text.at, name.at, name.len) == 0;
+}
+
+static void add_names(struct asterisk_routes *routes, struct route_names passed,
+                      struct slice name)
+{
+    routes->has_computed |= passed.has_computed;
+    for (size_t i = 0; i < passed.count; i++)
+        if (country_route_is_auto(passed.at[i]))
+            routes->has_auto = true;
+        else
+            routes->has_name |= is_name(passed.at[i], name);
 }
 
 static void read_priority(const struct listing *step, struct extension *e)
@@ -91,7 +104,8 @@ struct asterisk_routes asterisk_find_routes(struct listing dialplan, struct slic
     while (listing_next(&dialplan, LISTING_EXTENSION)) {
         struct extension e = {0};
 
-        for (struct listing step = dialplan; listing_next_step(&step);) {
+        for (struct listing step = dialplan, previous = {0}; listing_next_step(&step);
+             previous = step) {
             const struct slice call = dialplan_after(step.arguments, RULES_CALL);
 
             if (call.at != NULL) {
@@ -102,10 +116,7 @@ struct asterisk_routes asterisk_find_routes(struct listing dialplan, struct slic
                                    slice_equals(dialplan_argument(call, 0), "${EXTEN}");
                 if (passes_name(&step, call))
                     routes.passes_name = step;
-                if (country_route_is_auto(route))
-                    routes.has_auto = true;
-                else
-                    routes.may_have_name |= may_be(route, name);
+                add_names(&routes, route_names_find(&previous, &step), name);
             }
             if (e.looks_up_exten && removes_line_digit(&step))
                 routes.keeps_digit = dialplan.name;
@@ -127,21 +138,26 @@ struct rules_route asterisk_find_route(struct dialplan_console *console,
                                        struct listing dialplan, struct slice name)
 {
     const struct asterisk_routes routes = asterisk_find_routes(dialplan, name);
-    struct rules_route route = {.exists = routes.may_have_name};
+    struct rules_route route = {.exists = routes.has_name};
     json_t *names, *unused;
     const char *each;
 
+    if (routes.has_computed)
+        route.doubt = "the dialplan computes a name that it passes to tally-rules";
+    else if (asterisk_hides_steps(dialplan))
+        route.doubt = HIDDEN_STEPS;
     if (route.exists || !routes.has_auto)
         return route;
-    /* PBXs in several countries may share a setting, and the US has no route `mobile`. */
-    route.exists = country_table_is_loaded(console) && country_route_is_standard(name);
+    route.exists = route.is_emergency =
+        country_table_is_loaded(console) && slice_equals(name, COUNTRY_EMERGENCY_ROUTE);
     names = country_table_routes(console);
     json_object_foreach(names, each, unused)
     {
-        route.exists |= may_be((struct slice){each, strlen(each)}, name);
+        route.exists |= is_name((struct slice){each, strlen(each)}, name);
+        if (strchr(each, '$') != NULL)
+            route.doubt = "the country table or an override computes a name";
     }
     json_decref(names);
-    route.is_emergency = route.exists && slice_equals(name, COUNTRY_EMERGENCY_ROUTE);
     return route;
 }
 
