@@ -35,6 +35,8 @@ class RouteNames(DoctorTest):
         self.node_.ctl("price", "national", "0.10", "EUR")
         self.use(CHOSEN, country=None)
         self.assertRegex(self.findings("prices"), "^warn the route abroad has no price.*$")
+        self.use(CHOSEN, country=None, TALLY_BARRED_ROUTES="abroad")
+        self.assertEqual(self.doctor("prices"), "ok all billed routes and recent calls have a price")
         self.use(COMPUTED[0], country=None)
         self.assertRegex(self.doctor("prices"), "^ok all recent calls have a price; .* not checked$")
 

@@ -72,7 +72,7 @@ class Routes(RoutesTest):
             "9 0900 1234567": "09001234567 takes the route premium\nbarred by TALLY_BARRED_ROUTES\n.* 2.00 EUR$",
             "*31#0305550100#": "\n0305550100 takes the route national\nbarred by the list manual\n.* has no price$",
             "+4315550100": "route neighbors, which overrides abroad\nnot barred\ncounts toward the fraud cap\n",
-            "01715550100": "route porter\nnot barred\nfree", "0800*0044": "route unknown",
+            "01715550100": "route porter\nnot barred\nfree", "0800*0044": r"\n0800\*0044 takes the route unknown",
             "#31#112": "\n112 is an emergency number.*$", "alice": "^$"}
         for number, expected in answers.items():
             self.assertRegex(self.said("--number", number), expected)

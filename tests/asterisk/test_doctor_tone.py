@@ -13,4 +13,4 @@ class Tone(DoctorTest):
             self.assertRegex(self.findings("tone", "rules"), expected)
         self.assertEqual(self.doctor("tone"), "ok warning tone: 30 s before a cut-off")
         self.use(TALLY_PREPAID=201, TALLY_WARN_TONE=30)
-        self.assertRegex(self.findings("rules"), "^warn TALLY_WARN_TONE=30 is not a setting.*$")
+        self.assertRegex(self.findings("rules"), "^warn TALLY_WARN_TONE=30 is not a setting.* an empty value.*$")

@@ -92,10 +92,11 @@ static void add_route(struct inspection *in, const struct route_pattern *pattern
 {
     const struct route route =
         route_of(name, in->table->is_freepbx ? pattern->route : (struct slice){"", 0});
+    const struct rules_plan plan = route_table_plan(in->table, pattern);
     const struct route *alike = NULL;
 
     in->doctor->has_hidden_routes |= slice_has_any(name, "$");
-    if (slice_has_any(name, "$") || route_table_plan(in->table, pattern).is_free)
+    if (slice_has_any(name, "$") || plan.is_free || plan.is_barred)
         return;
     for (size_t i = in->count; i-- > 0;) {
         if (strcmp(in->routes[i].stored, route.stored) != 0)

@@ -119,12 +119,10 @@ void emergency_check_globals(struct doctor *d, const char *globals)
     const char *value = doctor_after_prefix(globals, EMERGENCY_MARK "=");
 
     if (value != NULL && strchr("\r\n", *value) == NULL)
-        doctor_warn(
-            d, EMERGENCY_CHECK,
-            EMERGENCY_MARK
-            " is a global variable, which turns cut-offs off for every phone: "
-            "set it only in emergency routes. Asterisk keeps a deleted global until it "
-            "restarts, so give it an empty value, and reload the dialplan");
+        doctor_warn(d, EMERGENCY_CHECK,
+                    EMERGENCY_MARK
+                    " is a global variable, which turns cut-offs off for every phone: "
+                    "set it only in emergency routes. " DELETE_GLOBAL);
 }
 
 void emergency_search_setting(void *owner, const struct config_setting *setting)

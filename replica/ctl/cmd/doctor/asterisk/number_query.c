@@ -95,7 +95,6 @@ static void report_call(struct doctor *d, const struct route_table *table,
     p.route = found.route;
     p.table_route = found.table_route;
     plan = route_table_plan(table, &p);
-    dial_keep_digits(found.called);
     doctor_copy_slice(route, sizeof route, p.route);
     doctor_copy_slice(original, sizeof original, p.table_route);
     if (p.route.len == 0)
@@ -106,6 +105,7 @@ static void report_call(struct doctor *d, const struct route_table *table,
     else
         doctor_say(d, NUMBER_CHECK, NULL, "%s takes the route %s%s%s", found.called,
                    route, *original != '\0' ? ", which overrides " : "", original);
+    dial_keep_digits(found.called);
     if (!report_barring(d, &plan, found.called, p.route.len > 0) && plan.fraud_cap.counts)
         doctor_say(d, NUMBER_CHECK, NULL, "counts toward the fraud cap");
     if (p.route.len > 0)

@@ -109,9 +109,10 @@ static void warn_if_unknown(struct doctor *d, const char *line)
         strncmp(line, WARNING_TONE_SETTING "=", sizeof WARNING_TONE_SETTING) == 0)
         return;
     doctor_copy_line(shown, sizeof shown, line);
-    doctor_warn(d, RULES_CHECK,
-                "%s is not a setting of Tally: check its spelling in outbound-rules.md",
-                shown);
+    doctor_warn(
+        d, RULES_CHECK,
+        "%s is not a setting of Tally: check its spelling in outbound-rules.md. " DELETE_GLOBAL,
+        shown);
 }
 
 /* ---- the settings ---- */

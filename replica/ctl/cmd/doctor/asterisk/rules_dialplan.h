@@ -7,6 +7,8 @@
 
 #define RULES_CHECK "rules"
 #define RULES_CALL  "tally-rules,s,1("
+#define DELETE_GLOBAL \
+    "Asterisk keeps a deleted global until it restarts, so give it an empty value, and reload the dialplan"
 
 /* Why a part of the rules has no effect. Both strings are static, and NULL if it works. */
 struct rules_obstacle {
