@@ -109,7 +109,7 @@ static void on_workbook(void *arg, const char *name, const char **attributes)
 static void find_sheets(struct workbook *book)
 {
     static const char package_links[] = "_rels/.rels";
-    char links[2 * PATH_SIZE + sizeof package_links];
+    char links[PATH_SIZE + PATH_SIZE + sizeof package_links];
     const char *slash;
 
     if (xml_archive_has(&book->archive, package_links))
