@@ -281,7 +281,8 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
         return survey_offer(refusal, "key-column", &file->columns.key);
     }
     if (!import_confirms_keys(options) &&
-        is_usual(check, findings, FINDING_RANGE, refusal))
+        is_usual(check, findings,
+                 import_is_of_labels(options) ? FINDING_TEXT : FINDING_RANGE, refusal))
         return import_offer(refusal, "keys", "as-is");
     drop_normal_findings(check, file, findings);
     return true;

@@ -143,6 +143,7 @@ Test(staff_lists, several_columns_that_fit_cause_a_question)
     expect("First name,Last name,Ext.\nAnna,Example,201\n", "?value-column 1 2 1,2");
     expect("Extension,Room,Type\n201,11,Double\n", "?value-column 2 3 2,3");
     expect("front-desk,Lobby\nbar,Bar\n", "?keys as-is");
+    expect("Name,Extension\nAnna,201.0\nBen,202.0\n", "?keys as-is");
 }
 
 Test(staff_lists,
