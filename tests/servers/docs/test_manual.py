@@ -341,7 +341,7 @@ class Json(Cluster):
         node.ctl("phone", "301", "--label", "Rom")
         for phone in "301", "399":
             self.ask("lock", node, "phone", phone, "--label", "Room")
-        for command in ("lock 301", "phone 301", "phones", "check-out 301", "stays 301",
+        for command in ("lock 301", "phone 301", "phones", "check-out 301", "stays 301 --labels",
                         "statement --of 301 --stay last --labels"):
             self.ask(command.split()[0], node, *command.split())
         self.ask("credit, top-up", node, "credit", "399", "--minutes", "5")
