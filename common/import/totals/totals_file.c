@@ -341,6 +341,13 @@ static bool is_plain(const struct survey *s)
     return s->column[1].numbers > 0 && column_titles_is_total(csv_cell(&s->header, 1));
 }
 
+/* Titles such as "Counter" and "Number" also stand over names, which usually come first. */
+static bool may_be_swapped(const struct survey *s, size_t name, size_t total)
+{
+    return total < name && rank_as_name(s, name) < 2 &&
+           survey_is_most(s->column[name].numbers, s->column[name].filled);
+}
+
 /* Skips a few lines of one cell, such as a sheet's title, if a header follows them. */
 static void skip_headings(struct totals_file *t, struct survey *s)
 {
@@ -414,6 +421,9 @@ static bool choose_columns(struct totals_file *t, const struct import_options *o
         return true;
     }
     find_best(s, rank_as_name, total.at[0], &name);
+    if (!has_option && total.count == 1 && name.count == 1 &&
+        may_be_swapped(s, name.at[0], total.at[0]))
+        total.at[total.count++] = name.at[0];
     if (total.count > 1)
         return survey_ask(refusal, "value-column", "totals", &total);
     if (total.count == 0 || name.count == 0 || name.at[0] == total.at[0])
