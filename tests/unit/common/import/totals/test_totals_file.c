@@ -160,6 +160,17 @@ Test(totals_file, titles_or_options_choose_the_columns)
     expect_rows("7,x,a\n", "1 a 7|");
 }
 
+Test(totals_file, totals_before_names_that_are_numbers_need_a_second_title)
+{
+    expect_rows("Counter,Votes 2026\n201,7\n",
+                "the totals may be in column 1 or in column 2");
+    expect_rows("Number,Stimmen 2026\n201,7\n",
+                "the totals may be in column 1 or in column 2");
+    expect_rows("total,name\n7,201\n", "2 201 7|");
+    options.value = "2";
+    expect_rows("Counter,Votes 2026\n201,7\n", "2 201 7|");
+}
+
 Test(totals_file, the_output_of_asterisk_database_show_is_accepted)
 {
     expect_rows(
