@@ -307,7 +307,7 @@ OTHER_COMMAND_OPTIONS = {
     "log": "node tag since until month limit follow from format all kind name", "limits": "format",
     "quotas": "format", "phone": "label corrects minutes calls remove force ignore-unreachable",
     "locks": "format run", "unlock": "", "check-out": "undo force id ignore-unreachable",
-    "phones": "locked labels format", "lock": "force", "stays": "by since prices format",
+    "phones": "locked labels format", "lock": "force", "stays": "by since prices labels format",
     "statement": "of per for since until month stay labels format",
     "bill": "of prefix by stay prices since until month labels format", "price": "prefix since force undo format",
     "report": "by of per for kind since until month sum format",
