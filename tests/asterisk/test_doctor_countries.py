@@ -107,6 +107,10 @@ class Countries(DoctorTest):
                             .replace("emergency-trunk", "sos"),
                             "warn the emergency route _X. in [sos] dials the endpoint carrier", country=None)
 
+    def test_without_a_table_the_number_must_also_work_after_the_outside_line_digit(self):
+        self.assertWarnings(emergency("112") + OUTSIDE_LINE, warning(["0112"], ORDINARY), country=None)
+        self.assertWarnings(emergency("911", "9911") + auto_route("_9X.", "${EXTEN:1}"), country=None)
+
     def test_a_list_of_emergency_numbers_is_checked_without_a_table(self):
         japan = "[tally-country-emergency]\nexten => 110,1,Return(emergency)\nexten => 119,1,Return(emergency)\n"
         self.assertWarnings(emergency("110", "119") + ALL_NUMBERS + japan, country=None)

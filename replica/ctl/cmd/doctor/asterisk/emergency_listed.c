@@ -163,6 +163,18 @@ static void check_number(struct dialplan_console *console, const char *context,
         json_object_set_new(found, number, json_integer(problem));
 }
 
+/* Checks the number after the digit for an outside line, if the context has one. */
+static void check_after_digit(struct dialplan_console *console,
+                              const struct context *context, const char *number,
+                              json_t *found)
+{
+    char with_digit[DIAL_NUMBER_SIZE];
+
+    snprintf(with_digit, sizeof with_digit, "%c%s", context->line_digit, number);
+    if (context->line_digit != '\0')
+        check_number(console, context->name, with_digit, found);
+}
+
 static void report(struct doctor *d, const char *context, json_t *found,
                    enum problem problem)
 {
@@ -188,16 +200,13 @@ static void check_listed(struct doctor *d, struct dialplan_console *console,
                          const struct context *context, json_t *reported)
 {
     json_t *listed = country_table_emergency_numbers(console), *found = json_object();
-    char with_digit[DIAL_NUMBER_SIZE];
     const char *number;
     json_t *unused;
 
     json_object_foreach(listed, number, unused)
     {
         check_number(console, context->name, number, found);
-        snprintf(with_digit, sizeof with_digit, "%c%s", context->line_digit, number);
-        if (context->line_digit != '\0')
-            check_number(console, context->name, with_digit, found);
+        check_after_digit(console, context, number, found);
     }
     for (enum problem each = 0; each < NO_PROBLEM && !console->failed; each++)
         report(d, context->name, found, each);
@@ -213,13 +222,18 @@ static void check_unlisted(struct doctor *d, struct dialplan_console *console,
 {
     static const char *const numbers[] = {"112", "911", NULL};
     char shown[DIALPLAN_NAME_SIZE];
+    json_t *found = json_object();
     bool one_works = false;
 
     for (const char *const *number = numbers; *number != NULL; number++)
         if (trace_number(console, context->name, *number) == NO_PROBLEM) {
             json_object_set_new(working, *number, json_true());
             one_works = true;
+            check_after_digit(console, context, *number, found);
         }
+    for (enum problem each = 0; each < NO_PROBLEM && !console->failed; each++)
+        report(d, context->name, found, each);
+    json_decref(found);
     doctor_copy_line(shown, sizeof shown, context->name);
     if (!one_works && !console->failed)
         doctor_warn(
