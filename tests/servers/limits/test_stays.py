@@ -155,6 +155,19 @@ class Stays(FrontDesk):
         self.server.start()
         wait_serving(self.port)
 
+    def test_a_script_that_still_deletes_totals_is_warned_that_the_last_stay_is_an_earlier_guests(self):
+        self.dial("201", 30)
+        self.forget_as_before("201")
+        self.dial("201", 2)
+        self.assertNotIn("was cleared", self.ctl("bill --of 201 --stay last"))
+        self.ctl("forget minutes --of 201")
+        self.assertRegex(self.ctl("bill --of 201 --stay last"), "(?s)30 to bill.*an earlier guest's bill")
+        self.assertIn("earlier guest's", self.http("GET", "statements/minutes?of=201&stay=last")["stay"]["warning"])
+        self.check_out("201")
+        self.dial("201", 4)
+        self.ctl("forget minutes --of 201")
+        self.assertNotIn("earlier guest's", self.ctl("bill --of 201 --stay last"))
+
     def test_released_corrections_and_deletions_end_a_stay_only_before_the_first_note(self):
         def end_in_each_way():
             for minutes, reason in (1, "check-out"), (2, "reset"):
