@@ -116,7 +116,11 @@ def pytest_runtest_makereport(item, call):
         return
     if report.failed:
         test.keep_folder = True
-        report.sections.append((f"node logs; files are kept in {test.folder}", test.node_logs()))
+        try:
+            logs = test.node_logs()
+        except (AttributeError, OSError) as error:  # An exception here would end the whole run.
+            logs = f"none, probably because setUp() has failed: {error}"
+        report.sections.append((f"node logs; files are kept in {test.folder}", logs))
     elif not getattr(test, "keep_folder", False):
         shutil.rmtree(test.folder, ignore_errors=True)
 
