@@ -98,14 +98,15 @@ class ReleasedNode(ServerTest):
         super().setUp()
         unpack("state", self.release, self.folder, "module")
 
-    def rows(self, directory, command, *columns):
+    def rows(self, directory, command, *columns, code=0):
         done = run(TALLYCTL, "-d", f"{self.folder}/module/{directory}", "--json", *command.split(),
-                   env=os.environ | {"TZ": "UTC0"})
+                   env=os.environ | {"TZ": "UTC0"}, check=False)
+        self.assertEqual(done.returncode, code, done.stderr)
         return [tuple(map(json.loads(line).get, columns)) for line in done.stdout.splitlines()]
 
     def test_the_log_and_its_backup_have_the_bill_and_the_user_who_checked_out(self):
-        for directory in "state", "backup":
-            self.assertEqual(self.rows(directory, "bill --month 2026-01", "of", "prepaid", "to_bill"),
+        for directory, code in ("state", 0), ("backup", 4):  # The backup was made before the month's end.
+            self.assertEqual(self.rows(directory, "bill --month 2026-01", "of", "prepaid", "to_bill", code=code),
                              [("b-201", 3, 0), ("b-202", 0, 4), ("b-203", 0, 8), ("no-phone", 0, 16), (None, 3, 28)])
             self.assertEqual(self.rows(directory, "stays b-203", "by", "to_bill"), [(None, 0), ("freepbx/bert", 8)])
 
