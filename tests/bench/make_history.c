@@ -8,6 +8,7 @@
  * Every year has the same calls and begins a new segment, so that logs of different lengths can be compared.
  * Segments have 1 MiB, and a block has ten calls. Months are those of UTC. It prints one line for each day:
  * its start in seconds since 1970, and its minutes. */
+#include <assert.h>
 #include <inttypes.h>
 #include <semaphore.h>
 #include <sodium.h>
@@ -236,6 +237,7 @@ static void write_history(struct site *s, unsigned days)
     check(disk_posix_open("log", notify, &s->made, &config.disk), "open the log");
     check(node_open(&config, s->now, &s->node), "open the log");
     settle(s);
+    assert(s->phones > 0);
     for (unsigned phone = 0; phone < s->phones; phone++)
         remember(s, PHONE_LABELS_LIST, phone, phone_text("First label"));
     commit(s);

@@ -40,7 +40,7 @@ class Names(Cluster):
         changes = {name: (int(added), int(removed)) for added, removed, name in map(str.split, lines)}
         self.assertEqual(changes.pop("replica/engine/block/component.h"), (1, 0))
         self.assertEqual(sorted(changes),
-                         ["deploy/NAMES.md", "replica/engine/core/entries/names.c", "replica/ctl/cmd/names.c"])
+                         ["deploy/NAMES.md", "replica/ctl/cmd/names.c", "replica/engine/core/entries/names.c"])
 
     def test_its_state_survives_a_kill_and_is_included_in_checkpoints(self):
         node, = self.use_example_build([self.member("alone")])
