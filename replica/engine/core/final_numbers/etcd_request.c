@@ -231,11 +231,10 @@ static bool should_use_etcd(const struct core *core)
     return giver >= GIVER_OPENING && !giver_row(giver)->needs_new_epoch;
 }
 
-/* A retry is due at once, even in the machine's first seconds, when a heartbeat_ms of 0 is
- * still recent. */
+/* A heartbeat_ms of 0 asks for a heartbeat at once, even in the machine's first seconds. */
 static uint64_t heartbeat_due_ms(const struct final *f)
 {
-    return final_etcd_failing(f) ? 0 : f->heartbeat_ms + FINAL_HEARTBEAT_MS;
+    return f->heartbeat_ms == 0 ? 0 : f->heartbeat_ms + FINAL_HEARTBEAT_MS;
 }
 
 /* Returns true if an etcd request may be sent now. All of this node's log blocks must be
