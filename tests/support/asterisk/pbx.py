@@ -416,8 +416,6 @@ class PbxTest(ServerTest):
             self.ami.events.clear()
 
     def node_logs(self):
-        if not hasattr(self, "log_start"):  # Asterisk did not start.
-            return super().node_logs()
         return f"{super().node_logs()}--- Asterisk\n{self.pbx.log()[self.log_start:][-12000:]}"
 
     def use(self, custom="", includes=(BASE_INCLUDE, FREEPBX_INCLUDE), **variables):
