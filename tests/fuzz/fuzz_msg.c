@@ -37,7 +37,6 @@ static enum err copy_item(struct reader *r, struct writer *w, enum msg_type type
     struct msg_response answer;
     enum err err = ERR_MALFORMED;
     unsigned version;
-    struct reader welcome = *r;
 
     switch (type) {
     case MSG_HELLO:
@@ -46,8 +45,7 @@ static enum err copy_item(struct reader *r, struct writer *w, enum msg_type type
         break;
     case MSG_WELCOME:
         if ((err = msg_read_welcome(r, &position)) == ERR_OK)
-            msg_put_welcome(w, MSG_VERSION | (read_u16(&welcome) & MSG_EXTENDED),
-                            &position);
+            msg_put_welcome(w, MSG_VERSION, &position);
         break;
     case MSG_REQUEST:
         err = copy_request(r, w);

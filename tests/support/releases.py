@@ -10,7 +10,7 @@ from support.cluster import Member
 from support.fake_systemd import SystemdNode
 from support.harness import ROOT
 
-LAST_RELEASE = "305c5200dda78e01a2bd3e26d51e0051a344ef25"  # 0.11.0
+LAST_RELEASE = "d06293b8de4bfa8b711ce78c1e910894eaeee920"  # 0.12.0
 PROGRAMS = ("tallyd", "tallyctl", "agicall", "tally-agi")
 
 
