@@ -108,7 +108,6 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_rely_on_rot] = 44,
     [MUTANT_join_incomplete] = 143,
     [MUTANT_forget_joining] = 44,
-    [MUTANT_lease_name_at_once] = 52,
     [MUTANT_release_needed] = 57,
     [MUTANT_keep_shares] = 4089,
     [MUTANT_name_unmet] = 37,
