@@ -17,7 +17,7 @@ struct pending;
 
 struct pending_config {
     /* Submits a request to the node. The response must be passed to completion_deliver()
-     * with this completion id, during the call or later. The strings in *request are
+     * with this completion id, during the call or later, once for each count of a report. The strings in *request are
      * valid only during the call. Returns false to stop submitting the rest of the
      * message. */
     bool (*submit)(void *arg, const struct msg_request *request, uint64_t completion_id);

@@ -14,7 +14,7 @@ struct completion {
 };
 
 /* Returns the completion id to pass to node_count(). *completion must stay valid until
- * its callback has run, which happens exactly once. */
+ * its callback has run, which happens exactly once, or once for each count of a report. */
 uint64_t completion_to_id(struct completion *completion);
 struct completion *completion_from_id(uint64_t id);
 /* Runs the callback of the completion with this id. Use it as node_config.reply; `arg` is

@@ -40,7 +40,8 @@ struct asks *asks_new(unsigned answer_ms, uint64_t first, asks_answered *answere
 void asks_free(struct asks *asks);
 
 /* ask->question and ask->heard are filled in here; its texts are copied. Ids need not be unique: a dialplan may repeat one on
- * purpose. NULL without memory. */
+ * purpose. All counts of a report (call_report.h) are one ask, which is always sent whole and has one answer. NULL without
+ * memory. */
 struct ask *asks_ask(struct asks *asks, const struct msg_request *request, void *owner,
                      uint64_t now_ms);
 /* The owner is no more. A count goes on being asked until it is answered or given up,

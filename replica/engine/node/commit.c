@@ -8,6 +8,7 @@
 #include "replica/engine/block/forks.h"
 #include "replica/engine/block/stream_mark.h"
 #include "replica/engine/block/streams.h"
+#include "replica/engine/core/call_reports.h"
 #include "replica/engine/core/final_numbers.h"
 #include "replica/engine/core/peer_rules.h"
 
@@ -59,6 +60,25 @@ static void set_calendar(struct node *node, uint64_t wall_ms)
     core_set_calendar(node->core, &node->calendar);
 }
 
+/* Submits all counts of a report to one block. Without space for all, none that is new is stored. */
+static enum err count_report(struct node *node, const struct msg_request *report,
+                             uint64_t completion_id, struct node_time now)
+{
+    size_t space = count_room(node);
+
+    if (!core_report_fits(node->core, report, space)) {
+        const enum err err = node_commit(node, now);
+
+        if (err != ERR_OK)
+            return err;
+        space =
+            core_report_fits(node->core, report, count_room(node)) ? count_room(node) : 0;
+    }
+    core_submit_report(node->core, report, completion_id, space, node->config.reply,
+                       node->config.reply_arg);
+    return ERR_OK;
+}
+
 enum err node_count(struct node *node, const struct msg_request *request,
                     uint64_t completion_id, struct node_time now)
 {
@@ -70,9 +90,11 @@ enum err node_count(struct node *node, const struct msg_request *request,
         return err;
     core_set_time(node->core, now.mono_ms);
     node_set_wall(node, now);
-    if (request->verb == VERB_LIMIT ||
+    if (request->verb == VERB_LIMIT || request->is_report ||
         (request->verb == VERB_COUNT && msg_names_quota(request)))
         set_calendar(node, now.wall_ms);
+    if (request->next_count != NULL)
+        return count_report(node, request, completion_id, now);
     verdict =
         core_submit(node->core, request, completion_id, count_room(node), &response);
     if (verdict == CORE_SEAL_FIRST) {

@@ -80,7 +80,7 @@ void node_set_limits(struct node *node, size_t items_max, uint64_t checkpoint_by
 void node_set_keep(struct node *node, const struct retention_limits *keep);
 
 /* One count; its answer comes through reply(), at once or out of node_commit(). May commit what was gathered
- * before. Errors: as node_commit(). */
+ * before. All counts of a report (call_report.h) go into one block, and each gets an answer. Errors: as node_commit(). */
 enum err node_count(struct node *node, const struct msg_request *request,
                     uint64_t completion_id, struct node_time now);
 /* As core_close() and core_retire(), durable when they return. *changed: it was not so already. Commits what was gathered before. Errors: as node_commit(). */

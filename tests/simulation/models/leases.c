@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "replica/engine/core/internal.h"
-#include "replica/engine/core/late_counts.h"
 #include "replica/engine/core/limits/call_leases.h"
 #include "replica/engine/core/limits/limit_index.h"
 #include "tests/simulation/broken.h"
@@ -37,8 +36,7 @@ struct guarded_call {
     uint64_t reported_ms; /* the time of the answer, as that request implied */
     uint64_t changed_ms;  /* when the nodes were last told something new */
     int32_t billed;       /* 0 until its count is sent */
-    uint64_t moved_ms;    /* when its guard began to ask `node` */
-    bool ended, is_named;
+    bool ended;
 };
 
 struct sim_leases {
@@ -208,8 +206,10 @@ static void hang_up(struct sim_leases *s, struct guarded_call *call, uint32_t el
     call->ended = true;
     s->puts_allowed += (elapsed_ms + CUTOFF_LEAD_MS) / UNIT_MS;
     if (rng_chance(&s->rng, 1, 12) ||
-        standalone_is_unjoined(s->cluster->member[call->node]))
+        standalone_is_unjoined(s->cluster->member[call->node])) {
+        s->puts_allowed++; /* The last renewal is logged as the call's estimate. */
         return;
+    }
     count.id = call->id;
     count.amount = call->billed = (int32_t)(elapsed_ms / UNIT_MS + 1);
     call->changed_ms = s->cluster->now_ms;
@@ -231,7 +231,6 @@ static void run_guard(struct sim_leases *s, struct guarded_call *call)
     } else if (elapsed_ms >= call->cutoff.next_ms) {
         if (rng_chance(&s->rng, 1, 8)) {
             call->node = sim_quotas_draw_node(c, &s->rng);
-            call->moved_ms = c->now_ms;
             s->puts_allowed++;
         }
         ask(s, call, call->cutoff.next_ms == DELAY_MS ? 0 : elapsed_ms);
@@ -242,8 +241,7 @@ static void run_guard(struct sim_leases *s, struct guarded_call *call)
 static void admit(struct sim_leases *s)
 {
     const struct cluster *c = s->cluster;
-    struct guarded_call call = {
-        .answered_ms = c->now_ms, .moved_ms = c->now_ms, .cutoff = cutoff_unlimited(0)};
+    struct guarded_call call = {.answered_ms = c->now_ms, .cutoff = cutoff_unlimited(0)};
     struct view view;
 
     call.account = (enum account)rng_below(&s->rng, ACCOUNTS);
@@ -260,62 +258,10 @@ static void admit(struct sim_leases *s)
     }
 }
 
-/* ---- abandoned calls ---- */
-
-static void on_abandoned(void *arg, const struct abandoned_call *abandoned)
-{
-    const struct member *m = arg;
-    const struct cluster *c = m->cluster;
-    struct sim_leases *s = c->leases;
-
-    for (struct guarded_call *call = s->calls; call < s->calls + s->count; call++) {
-        if (!id_equal(&call->id, &abandoned->id))
-            continue;
-        call->is_named = true;
-        if (!call->ended && c->member[call->node] == m && !c->plan.has[CLUSTER_clock] &&
-            c->now_ms - call->moved_ms > CALL_LEASE_GRACE_MS)
-            broken("a call is named as abandoned while its guard asks that node");
-    }
-}
-
-static void on_gap_ended(void *arg, const struct abandoned_call *abandoned)
-{
-    const struct sim_leases *s = arg;
-
-    for (const struct guarded_call *call = s->calls; call < s->calls + s->count; call++)
-        if (id_equal(&call->id, &abandoned->id) && call->billed == 0)
-            broken("the gap of a call ends without its count");
-}
-
-/* Plays the state process, which records these calls as gaps, and ends those. */
-static void name_abandoned_calls(const struct cluster *c)
-{
-    for (unsigned i = 0; i < c->plan.nodes; i++) {
-        struct member *m = c->member[i];
-
-        if (!member_runs(m) || m->paused_until_ms > c->now_ms)
-            continue;
-        core_each_abandoned_call(node_core(m->process), on_abandoned, m);
-        core_release_abandoned_calls(node_core(m->process));
-        core_each_released_call(node_core(m->process), true, on_gap_ended, c->leases);
-        core_forget_late_counts(node_core(m->process));
-    }
-}
-
-static void check_named_calls(const struct sim_leases *s)
-{
-    for (const struct guarded_call *call = s->calls; call < s->calls + s->count; call++)
-        if (call->is_named !=
-            (call->account != COUNTER && call->asked_ms != 0 && call->billed == 0))
-            broken(call->is_named ? "a counted call is named as abandoned"
-                                  : "a call without a count is not named");
-}
-
 void sim_leases_tick(struct cluster *c)
 {
     struct sim_leases *s = c->leases;
 
-    name_abandoned_calls(c);
     if (!c->calm) {
         admit(s);
         cluster_event(c, TICK_MS, EVENT_LEASES, 0, NULL);
@@ -336,21 +282,10 @@ static void on_entry(void *arg, struct archived *block, const struct op *op,
     s->puts += op->kind == OP_PUT && call_lease_is_key(op->key, op->key_len);
 }
 
-static void count_call(void *arg, const struct abandoned_call *abandoned)
-{
-    (void)abandoned;
-    ++*(size_t *)arg;
-}
-
-/* Leaves out the leases that wait for a count to end their gaps. */
 static size_t leases_at(const struct member *m)
 {
-    const struct core *core = node_core(m->process);
-    size_t waiting = 0;
-
-    core_each_released_call(core, false, count_call, &waiting);
-    return limit_index_of(core_component_state(core, COMPONENT_LIMITS))->calls.count -
-           waiting;
+    return limit_index_of(core_component_state(node_core(m->process), COMPONENT_LIMITS))
+        ->calls.count;
 }
 
 /* A node whose wall clock stands still keeps its uncounted leases, and they use no more units. */
@@ -366,12 +301,11 @@ bool sim_leases_finish(struct cluster *c)
 {
     struct sim_leases *s = c->leases;
     /* After a step back, a clock first has to reach the time of the last renewal again. */
-    const uint64_t drain_ms = (c->plan.has[CLUSTER_clock] ? 2U : 1U) *
-                              (CALL_LEASE_TTL_MS + CALL_LEASE_GRACE_MS + UINT64_C(10000));
+    const uint64_t drain_ms =
+        (c->plan.has[CLUSTER_clock] ? 2U : 1U) * (CALL_LEASE_TTL_MS + UINT64_C(10000));
 
     if (s == NULL)
         return true;
-    name_abandoned_calls(c);
     if (s->equal_ms == 0)
         s->equal_ms = c->now_ms;
     if (c->now_ms - s->equal_ms < drain_ms)
@@ -382,7 +316,6 @@ bool sim_leases_finish(struct cluster *c)
         check_range("remaining leases", (int64_t)leases_at(c->member[i]), 0, 0);
     if (!is_faultless(c))
         return true;
-    check_named_calls(s);
     check_range("logged renewals", (int64_t)s->puts, 1, (int64_t)s->puts_allowed);
     for (enum account a = ENDLESS; a < COUNTER; a++)
         check_range("billed units", s->billed[a], 0, CAP + s->cut_off[a]);

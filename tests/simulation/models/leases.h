@@ -4,13 +4,11 @@
  *
  * Unless a clock is wrong, no lease outlives its last renewal by more than its TTL. Unless a clock
  * stands still, none stays stored.
- * No node names a call as abandoned while the call's guard is asking it, or ends a gap without the count.
  * One history in four has no faults, and also checks that:
  *   - Every node sees exactly the running calls, with their units and their order.
  *   - No call is seen both as a lease and as a count.
  *   - An account is billed at most its cap, plus one unit for each call that was cut off, or
  *     was allowed only its first unit.
- *   - Exactly the calls that have vanished are named as abandoned.
  *   - A call is logged about once a minute. */
 #ifndef SIMULATION_MODELS_LEASES_H
 #define SIMULATION_MODELS_LEASES_H

@@ -264,3 +264,36 @@ Test(pending, every_worker_gets_its_response_when_workers_outnumber_the_batches)
     for (unsigned i = 0; i < sent_count; i++)
         cr_expect_eq(sent[i].worker, sent[i].first.correlation_id);
 }
+
+/* Receives the first `items` counts of a report that has two. */
+static enum err receive_report(uint64_t worker, unsigned items, bool resent)
+{
+    struct msg_request counts[2] = {count_request(5), count_request(6)};
+    uint8_t bytes[2 * MSG_ITEM_MAX];
+    struct writer w = writer_of(bytes, sizeof bytes);
+    struct reader r;
+
+    counts[0].next_count = &counts[1];
+    for (unsigned i = 0; i < items; i++) {
+        counts[i].is_report = true;
+        counts[i].resent = resent;
+        msg_put_request(&w, &counts[i]);
+    }
+    r = reader_of(bytes, w.len);
+    return pending_receive(pending, worker, &r, items);
+}
+
+Test(pending, a_report_is_submitted_whole_and_once_and_confirmed_only_as_a_whole)
+{
+    cr_assert_eq(receive_report(WORKER_A, 1, false), ERR_MALFORMED);
+    cr_assert_eq(receive_report(WORKER_A, 2, false), ERR_OK);
+    cr_assert_eq(receive_report(WORKER_B, 2, true), ERR_OK);
+    cr_assert(submitted_count == 1 && submitted[0].next_count != NULL);
+    respond(0, STATUS_UNKNOWN, 0);
+    pending_flush(pending);
+    cr_assert_eq(sent_count, 0);
+    respond(0, STATUS_FINAL, 1);
+    pending_flush(pending);
+    cr_assert(sent_count == 1 && sent[0].worker == WORKER_B && sent[0].items == 2);
+    cr_assert_eq(sent[0].first.status, STATUS_UNKNOWN);
+}

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "common/request/call_report.h"
 #include "server/worker/asks.h"
 
 enum { ANSWER_MS = 10000, FIRST = 1000 };
@@ -478,4 +479,64 @@ Test(asks, nothing_is_due_when_nothing_is_asked)
 {
     welcome(0);
     cr_assert_eq(asks_due_ms(asks), UINT64_MAX);
+}
+
+/* ---- the report of a call ---- */
+
+static void report(struct caller *caller)
+{
+    struct msg_request counts[2] = {
+        {.verb = VERB_COUNT, .name_len = 7, .name = "minutes", .next_count = &counts[1]},
+        {.verb = VERB_COUNT, .name_len = 7, .name = "prepaid", .of = {"201", 3}}};
+
+    for (size_t i = 0; i < 2; i++)
+        call_report_date(&counts[i], 900000, 70000, 61000);
+    cr_assert_not_null(asks_ask(asks, counts, caller, 0));
+}
+
+static void answer_with(const struct msg_request *request, enum status status)
+{
+    struct writer w = writer_of(buffer, sizeof buffer);
+
+    msg_begin(&w, MSG_RESPONSE);
+    msg_put_response(&w, &(struct msg_response){.correlation_id = request->correlation_id,
+                                                .status = status});
+    msg_end(&w, 1);
+    cr_assert_eq(asks_answer(asks, buffer, w.len), ERR_OK);
+}
+
+/* The state process of version 0.12.0 responds to each count by itself. */
+Test(asks, a_report_is_resent_whole_and_has_the_answer_of_its_least_confirmed_count)
+{
+    struct caller caller = {0}, other = {0};
+    struct msg_request sent[3];
+
+    welcome(1);
+    report(&caller);
+    count(1, &other, 0);
+    cr_assert_eq(next(0, sent), 3);
+    cr_assert(sent[0].is_report && sent[0].call.following == 1);
+    cr_assert(sent[1].call.answered_ms == 830000 && sent[1].call.length_ms == 61000);
+    answer_with(&sent[2], STATUS_FINAL);
+    answer_with(&sent[1], STATUS_UNAVAILABLE);
+    cr_assert(caller.answers == 0 && other.answers == 1);
+    asks_disconnected(asks);
+    welcome(2);
+    cr_assert_eq(next(0, sent), 2);
+    cr_assert(sent[0].resent && sent[1].resent && sent[1].of.len == 3);
+    answer_with(&sent[0], STATUS_FINAL);
+    cr_assert(caller.answers == 1 && caller.answer.status == STATUS_UNAVAILABLE);
+    cr_assert_eq(asks_open(asks), 0);
+}
+
+Test(asks, a_full_message_does_not_split_a_report)
+{
+    static struct msg_request sent[MSG_ITEMS_MAX];
+
+    welcome(1);
+    for (unsigned i = 0; i < MSG_ITEMS_MAX - 1; i++)
+        count(1, NULL, 0);
+    report(NULL);
+    cr_assert_eq(next(0, sent), MSG_ITEMS_MAX - 1);
+    cr_assert_eq(next(0, sent), 2);
 }
