@@ -2,7 +2,7 @@
 # Detects nodes that are too old to be upgraded while they run. The portable install.sh sources this file. It is copied into
 # the Debian package's preinst and the RPM's pre scriptlet, where rpm would expand any percent sign.
 
-oldest_running_version=0.11.0
+oldest_running_version=0.12.0
 
 # old_processes: prints the version and pid of each process that runs an installed tallyd that is too old, even if that
 # file has since been replaced. Nodes in containers, and builds in other directories, are not part of this installation.

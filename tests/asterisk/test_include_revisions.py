@@ -17,7 +17,7 @@ from support.releases import last_release_programs
 HOME, PREMIUM = "0305550100", "09005550100"
 MODULE_INCLUDE = "extensions_tally_freepbx_module.conf"
 TOO_OLD = {"0.2.0": "e9fd1fdf5273", "0.3.0": "ce8e61776a12", "0.4.0": "7d2c6066480d", "0.5.0": "d5495a8b574b",
-           "0.9.0": "e30b8bc011d2", "0.10.0": "d8c542f8ea5d"}
+           "0.9.0": "e30b8bc011d2", "0.11.0": "305c5200dda7"}
 RULES = {"TALLY_BARRED": "barred", "TALLY_MONTHLY_MINUTES": "5,103=0", "TALLY_MONTHLY_CALLS": "50,104=0",
          "TALLY_PREPAID": "201,202", "TALLY_FRAUD_CAP": "50,for=1h", "TALLY_BILL_NUMBERS": "yes"}
 
@@ -44,7 +44,7 @@ class RevisionTest(DoctorTest):
 
 class Supported:
     def assertRulesApply(self, includes, site):
-        """The allowance of 105 lifts the maximum in the settings. With a prefix, 0.11.0 needs TALLY_KNOWS_SITE."""
+        """The allowance of 105 lifts the maximum in the settings."""
         self.node_.ctl("remember", "barred=yes", "--of", "0900*")
         self.node_.ctl("add", "prepaid", "-5", "--of", f"{site}202", "--reason", "payment")
         self.node_.ctl("lock", f"{site}102", "--force")
@@ -90,23 +90,10 @@ class OnAsterisk(Supported, RevisionTest):
         return [[released()]]
 
     def test_an_old_file_is_reported(self):
-        self.load([released(commit=TOO_OLD["0.10.0"])])
+        self.load([released(commit=TOO_OLD["0.11.0"])])
         self.connects("101")
-        self.assertRegex(self.findings("versions"), "^FAIL the loaded extensions_tally.conf is older than 0.11.0.*$")
-        self.wait_warning("extensions_tally.conf is older than 0.11.0")
-
-    def test_without_func_dialplan_asterisk_logs_one_error_and_status_advises_the_reload(self):
-        with self.office.pbx.without_module("func_dialplan"):
-            self.load(self.includes)
-            self.connects("101")
-            self.office.wait_idle()
-            self.assertQuiet()
-            self.load([released()])
-            for _ in range(3):
-                self.connects("101")
-            self.wait_warning("extensions_tally.conf is from 0.11.0 or earlier")
-            self.node_.ctl("status")
-            self.assertEqual(self.office.pbx.flush_log()[self.log_start:].count("DIALPLAN_EXISTS not registered"), 1)
+        self.assertRegex(self.findings("versions"), "^FAIL the loaded extensions_tally.conf is older than 0.12.0.*$")
+        self.wait_warning("extensions_tally.conf is older than 0.12.0")
 
     def test_a_dialplan_without_include_files_has_no_revision_to_report(self):
         self.office.pbx.use(self.node_, "[from-internal]\nexten => 71,1,AGI(${TALLY}/count,calls)\n same => n,Busy()\n",
@@ -134,22 +121,21 @@ class OnFreepbx(Supported, RevisionTest):
         self.node_.start()
         self.load(includes)
         self.assertEqual(self.outcomes(), [OK, unpaid, OK], includes)
-        self.assertRegex(self.findings("versions"), f"^FAIL the loaded {name} is older than 0.11.0.*$")
+        self.assertRegex(self.findings("versions"), f"^FAIL the loaded {name} is older than 0.12.0.*$")
 
     def test_with_an_old_base_file_doctor_fails_status_warns_and_calls_connect(self):
-        for version, unpaid in ("0.2.0", OK), ("0.3.0", OK), ("0.4.0", OK), ("0.5.0", OK), ("0.10.0", FORBIDDEN):
+        for version, unpaid in ("0.2.0", OK), ("0.3.0", OK), ("0.4.0", OK), ("0.5.0", OK), ("0.11.0", FORBIDDEN):
             self.assertReported((released(commit=TOO_OLD[version]), FREEPBX_INCLUDE), BASE_INCLUDE, unpaid)
             # In the macros of FreePBX 16, the guard for tally-request cannot send its warning.
             if (version, self.release) != ("0.2.0", 16):
-                self.wait_warning("extensions_tally.conf is older than 0.11.0")
+                self.wait_warning("extensions_tally.conf is older than 0.12.0")
 
-    def test_with_an_old_copy_of_the_freepbx_file_doctor_fails_status_warns_and_calls_connect(self):
+    def test_with_an_old_copy_of_the_freepbx_file_doctor_fails_and_calls_connect(self):
         for version, unpaid in ("0.3.0", OK), ("0.5.0", FORBIDDEN), ("0.9.0", FORBIDDEN):
             self.assertReported((BASE_INCLUDE, released(FREEPBX_INCLUDE, TOO_OLD[version])), FREEPBX_INCLUDE, unpaid)
-            self.wait_warning("extensions_tally_freepbx.conf is older than 0.11.0")
 
     def test_doctor_names_the_file_that_is_outdated(self):
-        for name, version in (FREEPBX_INCLUDE, "0.10.0"), (MODULE_INCLUDE, "0.10.0"), (OVERRIDE_INCLUDE, "0.5.0"):
+        for name, version in (FREEPBX_INCLUDE, "0.11.0"), (MODULE_INCLUDE, "0.11.0"), (OVERRIDE_INCLUDE, "0.5.0"):
             for path, finding in ((released(name, TOO_OLD[version]), f"^FAIL the loaded {name} is older than.*$"),
                                   (released(name), f"^warn the loaded {name} is from an earlier release.*$"),
                                   (name, "^$")):

@@ -68,8 +68,7 @@ class Tally(Measured):
 
     def __init__(self, wait_ms=0, calls=20000, counters=2000000, programs=BIN):
         self.programs = programs
-        # A first installation sets allow-user, which 0.11.0 does not know.
-        users = f"allow-user = {os.getuid()}" if programs == BIN else ""
+        users = f"allow-user = {os.getuid()}"  # as after a first installation
         super().__init__(new_folder("tally"), fastagi=f"calls = {calls}\nbacklog = 4096\n{users}",
                          log=f"counters = {counters}", scripts=SCRIPTS.format(wait_ms=wait_ms))
 

@@ -27,7 +27,7 @@
 #include "replica/output/out.h"
 
 /* The oldest release whose responses tallyctl understands. */
-#define OLDEST_NODE "0.11.0"
+#define OLDEST_NODE "0.12.0"
 #define RESTART_ADVICE \
     "Read /usr/share/doc/tally/upgrades.md, and restart the node with this version: "
 

@@ -1,4 +1,4 @@
-"""The installers refuse to replace a running node that is older than 0.11.0, and accept every other machine.
+"""The installers refuse to replace a running node that is older than 0.12.0, and accept every other machine.
 
 Each test has its own /usr/sbin and /opt, and its nodes are stand-ins. tests/package covers dpkg and rpm themselves."""
 
@@ -78,11 +78,11 @@ class OldRunningNodes(ServerTest):
     def assertRefusal(self, done, version, *nodes):
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertIn(f"Tally {version} is running (pid {' '.join(node.line for node in nodes)})", done.stderr)
-        self.assertRegex(done.stderr, r"(?s)Upgrade every node to 0\.11\.0 first.*Stop all nodes")
+        self.assertRegex(done.stderr, r"(?s)Upgrade every node to 0\.12\.0 first.*Stop all nodes")
         self.assertEqual([node.poll() for node in nodes], [None] * len(nodes))
 
     def test_an_old_node_is_refused_until_it_has_stopped(self):
-        for version, path in ("0.10.0", PACKAGED), ("0.9.0", PORTABLE), ("0.1.0", PACKAGED):
+        for version, path in ("0.11.0", PACKAGED), ("0.9.0", PORTABLE), ("0.1.0", PACKAGED):
             node = self.run_node(version, path)
             for done in self.preinst("install"), self.preinst("upgrade", version, "9.0.0"), self.rpm_pre():
                 self.assertRefusal(done, version, node)
@@ -91,18 +91,18 @@ class OldRunningNodes(ServerTest):
             self.assertAccepted()
 
     def test_the_last_release_and_later_ones_may_be_running(self):
-        for version in "0.11.0", None, "0.100.0", "1.0.0":
+        for version in "0.12.0", None, "0.100.0", "1.0.0":
             self.run_node(version)
         self.assertAccepted()
 
     def test_old_processes_of_any_user_are_found_after_their_program_was_replaced(self):
-        old = self.run_node("0.10.0"), self.run_node("0.10.0", first="os.setuid(65534)")
-        self.run_node("0.11.0")
-        self.assertRefusal(self.preinst("upgrade", "0.11.0", "9.0.0"), "0.10.0", *old)
+        old = self.run_node("0.11.0"), self.run_node("0.11.0", first="os.setuid(65534)")
+        self.run_node("0.12.0")
+        self.assertRefusal(self.preinst("upgrade", "0.12.0", "9.0.0"), "0.11.0", *old)
 
     def test_a_node_in_a_container_or_of_another_build_is_ignored(self):
-        self.run_node("0.10.0", first=f"os.chroot('{self.folder}/empty')")
-        self.run_node("0.10.0", "/run/build/bin/tallyd")
+        self.run_node("0.11.0", first=f"os.chroot('{self.folder}/empty')")
+        self.run_node("0.11.0", "/run/build/bin/tallyd")
         self.assertAccepted()
 
     def test_the_archives_installer_changes_nothing(self):
@@ -114,6 +114,6 @@ class OldRunningNodes(ServerTest):
         systemctl = Path(self.folder, "sbin/systemctl")
         systemctl.write_text("#!/bin/sh\necho systemd 252\n")
         systemctl.chmod(0o755)
-        node = self.run_node("0.10.0", PORTABLE)
-        self.assertRefusal(self.script(f"PATH=/usr/sbin:$PATH sh {archive}/install.sh"), "0.10.0", node)
+        node = self.run_node("0.11.0", PORTABLE)
+        self.assertRefusal(self.script(f"PATH=/usr/sbin:$PATH sh {archive}/install.sh"), "0.11.0", node)
         self.assertEqual(os.listdir(f"{self.folder}/opt/tally"), ["1.0+1-1"])

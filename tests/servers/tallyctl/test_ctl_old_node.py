@@ -1,4 +1,4 @@
-"""Tests that tallyctl refuses a running node that is older than 0.11.0. A stand-in plays that node."""
+"""Tests that tallyctl refuses a running node that is older than 0.12.0. A stand-in plays that node."""
 
 import fcntl
 import json
@@ -46,7 +46,7 @@ class OldNode(ServerTest):
         return run(TALLYCTL, "-d", self.state, *words.split(), check=False)
 
     def test_an_old_node_gets_no_request_but_one_for_its_version(self):
-        requests = self.start_stand_in("0.9.0")  # As text, this would sort after 0.11.0.
+        requests = self.start_stand_in("0.9.0")  # As text, this would sort after 0.12.0.
         for words in ("status", "--json peers", "doctor", "get hits", "count hits", "add hits 1 --reason test",
                       "set minutes 1 --of 302 --per none --reason test", "remember night=on", "unlock 302",
                       "credit 302 --minutes 10", "when hits 5 -- true", "watch", "gaps", "cluster remove n2"):
@@ -55,16 +55,16 @@ class OldNode(ServerTest):
                 done = self.ctl(words)
                 self.assertEqual((done.returncode, done.stdout, requests), (1, "", ["status"]))
                 self.assertEqual(done.stderr, "tallyctl: the running node has version 0.9.0, but this tallyctl needs "
-                                              "0.11.0 or later, so nothing was done. " + ADVICE)
+                                              "0.12.0 or later, so nothing was done. " + ADVICE)
 
     def test_commands_that_need_no_node_still_work(self):
-        self.start_stand_in("0.10.0")
+        self.start_stand_in("0.11.0")
         self.assertEqual(self.ctl("status").returncode, 1)
         for words in "version", "token desk":
             self.assertEqual(self.ctl(words).returncode, 0, words)
 
     def test_the_last_release_is_accepted_and_asked_for_its_version_once(self):
-        requests = self.start_stand_in("0.11.0")
+        requests = self.start_stand_in("0.12.0")
         self.assertEqual(self.ctl("retire a b").returncode, 0)
         self.assertEqual((requests[0], requests.count("status"), requests.count("retire")), ("status", 1, 2))
 

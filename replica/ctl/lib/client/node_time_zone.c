@@ -16,7 +16,6 @@ enum ctl_exit node_time_zone_adopt(struct ctl *ctl, const struct ctl_command *co
     code = ctl_request(ctl, ctl_plain_request("status"), &status);
     if (code != CTL_OK)
         return code;
-    /* A node of 0.11.0 lacks this member. */
     tz = json_object_get(json_object_get(status, "settings"), "tz");
     if (json_is_string(tz))
         setenv("TZ", json_string_value(tz), 1);
