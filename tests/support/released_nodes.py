@@ -1,6 +1,7 @@
 """Test fixtures for the state directories that releases have written, which are archived in tests/released."""
 
 import calendar
+import functools
 import json
 import os
 import sys
@@ -16,7 +17,7 @@ JANUARY = "--since 2026-01-01 --until 2026-02-01"
 # The suffix of each release's files, oldest first. The first three builds all had the version 0.1.0.
 SUFFIXES = {"build 1": "1", "build 2": "1", "build 3": "5e97553", "0.2.0": "e9fd1fd", "0.3.0": "ce8e617",
             "0.4.0": "7d2c606", "0.5.0": "d5495a8", "0.6.0": "3df1536", "0.7.0": "0743e2b", "0.8.0": "36e4992",
-            "0.9.0": "e30b8bc", "0.10.0": "d8c542f", "0.11.0": "305c520"}
+            "0.9.0": "e30b8bc", "0.10.0": "d8c542f", "0.11.0": "305c520", "0.12.0": "d06293b"}
 
 
 def releases_since(first):
@@ -24,9 +25,13 @@ def releases_since(first):
     return releases[releases.index(first):]
 
 
-def also_for_later_releases(test_class):
-    """Adds a subclass to the module for each release after `test_class.release`, such as ReleasedGaps_0_11_0."""
-    for release in releases_since(test_class.release)[1:]:
+def also_for_later_releases(test_class=None, until=None):
+    """Adds a subclass to the module for each release after `test_class.release`, such as ReleasedGaps_0_11_0.
+    `until` names the last release whose archives have the data. Later ones have not changed its format."""
+    if test_class is None:
+        return functools.partial(also_for_later_releases, until=until)
+    releases = releases_since(test_class.release)
+    for release in releases[1:releases.index(until) + 1 if until else None]:
         name = f"{test_class.__name__}_{release.replace('.', '_')}"
         setattr(sys.modules[test_class.__module__], name,
                 type(name, (test_class,), {"release": release, "__module__": test_class.__module__}))

@@ -32,6 +32,8 @@ state-d8c542f       0.10.0: as state-e30b8bc, with the node of test_released_rou
 cluster-d8c542f     as cluster-0743e2b
 state-305c520       0.11.0: as state-d8c542f, without the node that compacted its quotas
 cluster-305c520     as cluster-0743e2b
+state-d06293b       0.12.0: as state-305c520
+cluster-d06293b     as cluster-0743e2b, without the two nodes of another cluster
 
 The other fixtures are described in the test_released_*.py that use them."""
 
@@ -356,6 +358,10 @@ class HistoryOf0110(ReleasedHistory):
     release = "0.11.0"
 
 
+class HistoryOf0120(ReleasedHistory):
+    release = "0.12.0"
+
+
 class ReleasedOutboundRules(ServerTest):
     """Tests what 0.5.0 was the first release to store."""
 
@@ -427,6 +433,10 @@ class OutboundRulesOf0110(ReleasedOutboundRules):
     release = "0.11.0"
 
 
+class OutboundRulesOf0120(ReleasedOutboundRules):
+    release = "0.12.0"
+
+
 class JoinedClusterTest(JoinTest):
     def start_nodes(self, release, addresses, settings=""):
         # The nodes' addresses and ports are stored in their data, so they run in a network namespace.
@@ -485,6 +495,11 @@ class JoinedCluster(JoinedClusterTest):
             self.assertEqual((notes["voucher", "48155"], notes["coupon", "7"]), ("new", "used"))
             self.assertNotIn(("voucher", "48156"), notes)
             self.assertEqual(ask(node, "poll-1").status, "DENIED")
+
+
+@also_for_later_releases(until="0.11.0")
+class ProofOfAdmission(JoinedClusterTest):
+    release = "0.3.0"
 
     def test_a_proof_of_admission_is_accepted(self):
         self.start_nodes(self.release, {"absent": "127.0.0.16", "newcomer": "127.0.0.17"}, "[etcd]\nendpoint = none")

@@ -1,7 +1,7 @@
 """Tests the history that nodes of 0.8.0 and later releases have fetched, in tests/released/fetched-*.tar.xz.
 
 In January 2026, phone 201 used 1, 2, 4 and 8 minutes, a week apart, so a bill shows which files are missing.
-The nodes joined on 3 February, and skipped 70 blocks.
+The nodes joined on 3 February.
 
 complete    all fetched files, and two nightly backups that share them
 partial     keep-size kept it from fetching the first week
@@ -12,7 +12,10 @@ standby     of another cluster: it has deleted its first segment, and its histor
 import glob
 
 from support.harness import eventually
-from support.released_nodes import ReleasedNodesTest, also_for_later_releases
+from support.released_nodes import ReleasedNodesTest, also_for_later_releases, releases_since
+
+# The fetched blocks of `complete`, `partial` and `killed`. The archives have more from 0.12.0 on.
+BLOCKS, LATER_BLOCKS = (70, 47, 17), (80, 53, 19)
 
 
 def bill(minutes):
@@ -22,15 +25,19 @@ def bill(minutes):
 @also_for_later_releases
 class ReleasedFetches(ReleasedNodesTest):
     kind, release = "fetched", "0.8.0"
-    addresses = {"complete": 22, "partial": 23, "archived": 24, "killed": 25, "standby": 29}
+    addresses = {"complete": 22, "partial": 23, "archived": 24, "killed": 25}
+
+    def blocks(self):
+        return LATER_BLOCKS if self.release in releases_since("0.12.0") else BLOCKS
 
     def test_fetched_files_are_billed_and_missing_ones_are_declared(self):
+        complete, partial, killed = self.blocks()
         self.unpack()
-        for node, blocks, expected in ((self.member("complete"), 70, (0, bill(15))),
-                                       (self.member("archived", f"archive = {self.folder}/archived/archive"), 70,
+        for node, blocks, expected in ((self.member("complete"), complete, (0, bill(15))),
+                                       (self.member("archived", f"archive = {self.folder}/archived/archive"), complete,
                                         (0, bill(15))),
-                                       (self.member("partial"), 47, (4, bill(14))),
-                                       (self.member("killed"), 17, (4, bill(8)))):
+                                       (self.member("partial"), partial, (4, bill(14))),
+                                       (self.member("killed"), killed, (4, bill(8)))):
             with self.subTest(node=node.name):
                 self.assertEqual(self.rows(node, "verify", "fetched_blocks"), (0, [(blocks,)]))
                 self.assertEqual(self.january(node), expected)
@@ -46,7 +53,13 @@ class ReleasedFetches(ReleasedNodesTest):
         self.member("complete").start()
         node = self.member("killed").start()
         eventually(lambda: self.january(node) == (0, bill(15)), 60, "the bill is complete")
-        self.assertEqual(self.rows(node, "verify", "fetched_blocks"), (0, [(70,)]))
+        self.assertEqual(self.rows(node, "verify", "fetched_blocks"), (0, [(self.blocks()[0],)]))
+
+
+@also_for_later_releases(until="0.11.0")
+class ExpiredHistory(ReleasedNodesTest):
+    kind, release = "fetched", "0.8.0"
+    addresses = {"standby": 29}
 
     def test_the_stored_start_of_history_is_read(self):
         self.unpack("standby")

@@ -105,7 +105,6 @@ class SharedGaps(ReleasedNodesTest):
         self.assertEqual(self.code(annex), 0)
 
 
-@also_for_later_releases
 class RestoredMembers(ReleasedNodesTest):
     """Two members were restored on 12 January 2026. `north` had been reinstalled and had taken a call on the 10th.
     `south` had taken one on the 11th, while its peers were down. Both have kept their former directory, state.old."""

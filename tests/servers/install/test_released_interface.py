@@ -23,7 +23,6 @@ from support.limit_callers import LimitCall
 from support.merging_sites import BARRED_NUMBER, dial
 from support.recorded_gaps import GapsTest
 from support.released_nodes import RELEASED, unpack
-from support.releases import last_release_programs
 from support.stopped_clock import StoppedClock
 
 FEBRUARY_3 = 1770120010  # 2026, at 12:00:10 UTC, just after the archived nodes were killed
@@ -44,7 +43,10 @@ ARCHIVED_NODES = {
         price premium --undo; bill --prices; stays 202 --prices; stays 301 --by route; phone 202
         statement --of 202 --stay this; statement prepaid --of 303 --month 2026-01 --labels
         credit 303 --minutes 3; top-up 301 --calls 2; phone 202 --remove --label Bert
-        phone 888 --label Cellar --force; phones --labels; count minutes --of 777; bill --of 777"""}
+        phone 888 --label Cellar --force; phones --labels; count minutes --of 777; bill --of 777""",
+    ("handed", "killed/house"): """
+        gaps; bill --month 2026-01 --labels; stays 203 --labels; price national 0.12 --since 2026-02-02 --force
+        price national 0.13; price national; credit 303 --minutes 3 --id payment-1"""}
 
 # The commands to run at a member of a pair with etcd.
 MEMBER = """
@@ -115,7 +117,7 @@ class Interface(GapsTest):
             process.kill()
 
     def archived_node(self, kind, directory):
-        unpack(kind, "0.11.0", self.folder, directory)
+        unpack(kind, "0.12.0", self.folder, directory)
         node = self.node(directory, node="country = 49", log="keep-time = 36500d")
         StoppedClock(node, FEBRUARY_3)
         return node
@@ -151,10 +153,8 @@ class Interface(GapsTest):
         office.ctl("remember", "barred=yes", "--of", "0900*")
         dial(office, "401", number=BARRED_NUMBER)
         call(office, "get", ["budget", "per=day"])  # A period that the quota lacks causes a warning.
-        self.record(office, "check-out 402; count minutes --of 402 --per month")
-        run(f"{last_release_programs()}/tallyctl", "-d", office.state, "add", "minutes", "-1", "--of", "402", "--per",
-            "month", "--reason", "desk: check-out")  # A check-out that ends no stay causes a warning.
-        self.record(office, "stays 402")
+        # A deleted total, which ends no stay, causes a warning.
+        self.record(office, "check-out 402; count minutes --of 402 --per month; forget minutes --of 402; stays 402")
         with Traffic([office], 0.5):
             self.record(office, MEMBER)
             self.record_first_line(office, "watch", "--notes", "tick")

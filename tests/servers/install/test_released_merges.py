@@ -16,11 +16,10 @@ from support.released_nodes import JANUARY, ReleasedNodesTest, also_for_later_re
 
 BILL = [("201", 60), ("401", 12), ("402", 40), ("405", 20)]
 OLD_LOGS = {"0.8.0": "merged-c1510a7c8e70", "0.9.0": "merged-ea4564b23165", "0.10.0": "merged-e58bd005c8a6",
-            "0.11.0": "merged-d5d56619805f"}
+            "0.11.0": "merged-d5d56619805f", "0.12.0": "merged-6e6b1fafff4b"}
 
 
-@also_for_later_releases
-class ReleasedMerges(ReleasedNodesTest):
+class ReleasedMergeTest(ReleasedNodesTest):
     kind, release = "merged", "0.8.0"
     addresses = {"office": 31, "branch": 32, "annex": 33, "east": 34, "west": 35}
 
@@ -36,6 +35,27 @@ class ReleasedMerges(ReleasedNodesTest):
         self.assertIn(("403",), self.rows(office, "phones --locked", "phone")[1])
         office.ctl("verify")
 
+    def assertRoomsAreShared(self, east):
+        eventually(lambda: self.rows(east, "stays 501", "to_bill") == (0, [(0,), (37,)]), 30, "the bills arrive")
+        self.assertIn("A merge has added another site's calls", self.rows(east, "stays 502", "warning")[1][0][0])
+        self.assertEqual(self.rows(east, "phones --locked", "phone"), (0, [("506",)]))
+
+
+@also_for_later_releases
+class FinishedMerges(ReleasedMergeTest):
+    def test_a_finished_merge_keeps_its_data_and_declares_what_was_left_behind(self):
+        office, branch, _ = self.start("finished", "office", "branch", "annex")
+        self.assertMerged(office)
+        self.assertEqual(self.rows(office, f"report talk {JANUARY}"), (4, []))
+        self.assertEqual(branch.status()["old_logs"], [OLD_LOGS[self.release]])
+
+    def test_a_forced_merge_keeps_its_stays_and_warnings(self):
+        east, _ = self.start("forced", "east", "west")
+        self.assertRoomsAreShared(east)
+
+
+@also_for_later_releases(until="0.11.0")
+class InterruptedMerges(ReleasedMergeTest):
     def assertResumes(self, stage):
         office, branch = self.start(stage, "office", "branch")
         eventually(lambda: (branch.status()["nodes"] or {}).get("to_merge"), 30, "the merge is pending")
@@ -43,12 +63,6 @@ class ReleasedMerges(ReleasedNodesTest):
         self.assertEqual((merged["notes"], merged["entries"]), (5611, 627))
         self.assertMerged(office)
         eventually(lambda: office.total("tickets") == 107, 30, "the counter is added once")
-
-    def test_a_finished_merge_keeps_its_data_and_declares_what_was_left_behind(self):
-        office, branch, _ = self.start("finished", "office", "branch", "annex")
-        self.assertMerged(office)
-        self.assertEqual(self.rows(office, f"report talk {JANUARY}"), (4, []))
-        self.assertEqual(branch.status()["old_logs"], [OLD_LOGS[self.release]])
 
     def test_a_staged_merge_is_completed(self):
         self.assertResumes("staged")
@@ -65,17 +79,8 @@ class ReleasedMerges(ReleasedNodesTest):
     def test_a_merge_resumes_within_a_long_list(self):
         self.assertResumes("list")
 
-    def assertRoomsAreShared(self, east):
-        eventually(lambda: self.rows(east, "stays 501", "to_bill") == (0, [(0,), (37,)]), 30, "the bills arrive")
-        self.assertIn("A merge has added another site's calls", self.rows(east, "stays 502", "warning")[1][0][0])
-        self.assertEqual(self.rows(east, "phones --locked", "phone"), (0, [("506",)]))
-
     def test_shared_rooms_still_refuse_a_merge_until_it_is_forced(self):
         east, west = self.start("undecided", "east", "west")
         west.cluster("join", "--merge", "--no-install", code=1)
         west.cluster("join", "--merge", "--force", "--no-install")
-        self.assertRoomsAreShared(east)
-
-    def test_a_forced_merge_keeps_its_stays_and_warnings(self):
-        east, _ = self.start("forced", "east", "west")
         self.assertRoomsAreShared(east)

@@ -103,3 +103,7 @@ class PhonesOf0100(ReleasedPhones):
 
 class PhonesOf0110(ReleasedPhones):
     release, locked_ms, last_contact = "0.11.0", (1769860801177, 1770120002600), "2026-01-15 12:00:03"
+
+
+class PhonesOf0120(ReleasedPhones):
+    release, locked_ms, last_contact = "0.12.0", (1769860804142, 1770120003751), "2026-01-15 12:00:05"

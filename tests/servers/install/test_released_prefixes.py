@@ -26,7 +26,7 @@ PREPAID = [("201", -900), ("b-201", -91), ("office", -50)]
 SMS = "report sms --month 2120-01 --by month", "of", "amount"
 
 
-class ReleasedPrefixes(ReleasedNodesTest):
+class FinishedMerge:
     kind, release = "prefixed", "0.9.0"
     addresses = {"city": 45, "coast": 46}
     now = 2120, 2, 3, 12, 30, 0
@@ -72,6 +72,18 @@ class ReleasedPrefixes(ReleasedNodesTest):
                          ["locked", "allowed", "no-minutes"])
         self.assertEqual(dial_out(city, "202", rules | {"SITE": ""}), "allowed")
 
+    def test_a_stored_inventory_refuses_shared_phones_and_its_token_stays_valid(self):
+        city, coast = self.sites("invited")
+        token = Path(coast.folder, "invitation").read_text(encoding="ascii").strip()
+        self.assertIn("phone 201", coast.join(token, "--merge", code=1))
+        self.assertEqual(coast.status()["old_logs"], [])
+        # The command's own clock decides which archived calls it carries.
+        with mock.patch.dict(os.environ, coast.env):
+            coast.join(token, "--merge", "--prefix", "b-", "--keep", "office,1001")
+        self.assertMerged(city)
+
+
+class InterruptedMerge:
     def test_backups_have_the_merged_bill_or_declare_that_it_is_incomplete(self):
         self.unpack("bills", "finished")
         for name in self.addresses:
@@ -99,19 +111,12 @@ class ReleasedPrefixes(ReleasedNodesTest):
         self.assertMerged(city)
         self.assertPaymentsAreKnown(city)
 
-    def test_a_stored_inventory_refuses_shared_phones_and_its_token_stays_valid(self):
-        city, coast = self.sites("invited")
-        token = Path(coast.folder, "invitation").read_text(encoding="ascii").strip()
-        self.assertIn("phone 201", coast.join(token, "--merge", code=1))
-        self.assertEqual(coast.status()["old_logs"], [])
-        # The command's own clock decides which archived calls it carries.
-        with mock.patch.dict(os.environ, coast.env):
-            coast.join(token, "--merge", "--prefix", "b-", "--keep", "office,1001")
-        self.assertMerged(city)
+
+class ReleasedPrefixes(InterruptedMerge, FinishedMerge, ReleasedNodesTest):
+    pass
 
 
-@also_for_later_releases
-class PrefixesWithLabels(ReleasedPrefixes):
+class WithLabels:
     """Here `coast` also has labels, and its 206 has paid for a call from the quota `card`."""
 
     release = "0.10.0"
@@ -124,3 +129,13 @@ class PrefixesWithLabels(ReleasedPrefixes):
         self.assertEqual(self.rows(city, "notes phone-labels", "of", "value"),
                          (0, [("201", "City suite"), ("b-201", "Coast suite"), ("b-202", "New"),
                               ("b-299", "Never called")]))
+
+
+@also_for_later_releases(until="0.11.0")
+class PrefixesWithLabels(WithLabels, ReleasedPrefixes):
+    pass
+
+
+@also_for_later_releases
+class FinishedPrefixes(WithLabels, FinishedMerge, ReleasedNodesTest):
+    release = "0.12.0"

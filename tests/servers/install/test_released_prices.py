@@ -13,10 +13,9 @@ from support.harness import eventually
 from support.released_nodes import ReleasedNodesTest, also_for_later_releases
 
 PRICE_COLUMNS = "site", "route", "since_ms", "price", "currency"
-PRICES = [(None, "abroad", None, "0.50", "EUR"), (None, "abroad", 1768910400388, "0.60", "EUR"),
-          (None, "mobile", None, "0.029", "EUR"), (None, "national", None, "0.10", "EUR"),
-          (None, "national", 1772323200000, "0.12", "EUR"), (None, "no-route", None, "0.20", "EUR"),
-          ("b-", "national", 1768046400806, "0.15", "CHF")]
+# When each release's archive got its second price of `abroad` and the price of b-, and when 202 and 204 were removed.
+TIMES = {"0.11.0": (1768910400388, 1768046400806, 1768910400519, 1768910400561),
+         "0.12.0": (1768910402336, 1768046405955, 1768910404159, 1768910404323)}
 CHARGE_COLUMNS = "of", "to_bill", "charge", "currency"
 # The charges of b-201 and of the total are in two currencies, so they have no sum.
 JANUARY = [("202", 40, "4.00", "EUR"), ("204", 3, "0.30", "EUR"), ("301", 21, "10.758", "EUR"), ("303", 0, "0", None),
@@ -30,6 +29,13 @@ class ReleasedPrices(ReleasedNodesTest):
     addresses = {"lodge": 61, "hut": 62}
     now = 2026, 2, 3, 12, 5, 0
 
+    def prices(self):
+        abroad_ms, site_ms, _, _ = TIMES[self.release]
+        return [(None, "abroad", None, "0.50", "EUR"), (None, "abroad", abroad_ms, "0.60", "EUR"),
+                (None, "mobile", None, "0.029", "EUR"), (None, "national", None, "0.10", "EUR"),
+                (None, "national", 1772323200000, "0.12", "EUR"), (None, "no-route", None, "0.20", "EUR"),
+                ("b-", "national", site_ms, "0.15", "CHF")]
+
     def stopped_lodge(self):
         self.unpack("killed")
         return self.member("killed/lodge")
@@ -40,7 +46,7 @@ class ReleasedPrices(ReleasedNodesTest):
     def test_each_call_is_charged_at_the_price_of_its_route_site_and_time(self):
         lodge = self.stopped_lodge()
         lodge.ctl("verify")
-        self.assertEqual(self.rows(lodge, "price", *PRICE_COLUMNS), (0, PRICES))
+        self.assertEqual(self.rows(lodge, "price", *PRICE_COLUMNS), (0, self.prices()))
         self.assertEqual(self.charges(lodge), (0, JANUARY))
         self.assertEqual(self.charges(lodge, "--prefix b- --by route")[1][:2],
                          [("b-201", 10, "5.00", "EUR"), ("b-201", 10, "1.50", "CHF")])
@@ -55,7 +61,7 @@ class ReleasedPrices(ReleasedNodesTest):
         shutil.rmtree(lodge.state)
         lodge.ctl("restore", *glob.glob(f"{lodge.folder}/nightly/tally-*"), "--skip", "0")
         self.assertEqual(self.rows(lodge, "price", *PRICE_COLUMNS)[1],
-                         [price for price in PRICES if price[1] != "no-route"])
+                         [price for price in self.prices() if price[1] != "no-route"])
         self.assertEqual(self.charges(lodge), (0, JANUARY))
 
     def test_stored_prices_can_be_changed_and_undone(self):
@@ -74,20 +80,22 @@ class ReleasedPrices(ReleasedNodesTest):
             self.assertEqual(self.rows(lodge, command, "repeat", "total"), (0, [expected]), command)
 
     def test_removed_phones_keep_the_bills_of_their_former_users(self):
+        _, _, first_ms, second_ms = TIMES[self.release]
+        # A removal by 0.11.0 did not store the label.
+        anna, temp = ["(former user)"] * 2 if self.release == "0.11.0" else ["Anna Alt", "Temp"]
         lodge, = self.start("killed", "lodge")
         self.assertEqual(self.rows(lodge, "phones", "phone", "label"),
                          (0, [("202", "Ada Byron"), ("301", None), ("303", "Room 303"), ("305", None),
                               ("b-201", None)]))
         self.assertEqual(self.rows(lodge, "phone 202", "manual_lock", "allowances"), (0, [(None, [])]))
         self.assertEqual(self.rows(lodge, "stays 202 --prices", "to_bill", "charge", "removed_ms"),
-                         (0, [(32, "3.20", None), (8, "0.80", 1768910400519)]))
+                         (0, [(32, "3.20", None), (8, "0.80", first_ms)]))
         self.assertEqual(self.rows(lodge, "bill --month 2026-01 --prices --labels", "of", "label", "charge")[1][:3],
-                         [("202", "(former user)", "0.80"), ("202", "Ada Byron", "3.20"),
-                          ("204", "(former user)", "0.30")])
-        self.assertEqual(self.rows(lodge, "stays 204", "to_bill", "removed_ms"), (0, [(0, None), (3, 1768910400561)]))
+                         [("202", anna, "0.80"), ("202", "Ada Byron", "3.20"), ("204", temp, "0.30")])
+        self.assertEqual(self.rows(lodge, "stays 204", "to_bill", "removed_ms"), (0, [(0, None), (3, second_ms)]))
         lodge.ctl("check-out", "202")
         calls = self.rows(lodge, "statement minutes --of 202 --month 2026-01 --labels", "type", "label")[1]
-        self.assertEqual({label for kind, label in calls if kind == "call"}, {"(former user)", "Ada Byron"})
+        self.assertEqual({label for kind, label in calls if kind == "call"}, {anna, "Ada Byron"})
 
     def test_a_merged_site_keeps_its_own_price(self):
         lodge, hut = self.start("merged", "lodge", "hut")

@@ -13,7 +13,7 @@ from support.released_nodes import also_for_later_releases, unpack
 RELEASED_URL = "http://127.0.0.1:19580"
 
 
-@also_for_later_releases
+@also_for_later_releases(until="0.11.0")
 class ReleasedRepository(RepositoryTest):
     release = "0.10.0"
 

@@ -9,7 +9,7 @@ import os
 import shutil
 
 from support.harness import TALLYCTL, ServerTest, run
-from support.released_nodes import also_for_later_releases, unpack
+from support.released_nodes import also_for_later_releases, releases_since, unpack
 from support.stopped_clock import StoppedClock
 
 
@@ -41,8 +41,10 @@ class ReleasedStays(ServerTest):
 
     def test_stays_keep_their_bills(self):
         self.start(2, 3)
+        # Since 0.12.0, the correction of 308 with the reason `check-out` has ended no stay.
+        corrected = [10] if self.release in releases_since("0.12.0") else [2, 8]
         self.assertEqual([self.column(f"stays {room}", "minutes") for room in (301, 302, 304, 308)],
-                         [[1, 18, 5, 0], [1002, 0], [5, 0], [2, 8]])
+                         [[1, 18, 5, 0], [1002, 0], [5, 0], corrected])
         self.assertEqual(self.column("statement --of 301 --stay last", "amount"), [7, 11, 18])
         self.assertEqual(self.column("check-out 303 --id booking-303", "changed"), [False])
         self.hotel.ctl("verify")

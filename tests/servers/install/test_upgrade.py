@@ -36,6 +36,15 @@ def install(node, programs):
     return node.start()
 
 
+def outdated_programs(folder):
+    """Returns a directory of programs whose node advertises the read level of an earlier release."""
+    programs = Path(folder, "outdated")
+    programs.mkdir()
+    for name, program in ("tallyd", "outdated_tallyd"), ("tallyctl", "tallyctl"):
+        (programs / name).symlink_to(Path(BIN, program))
+    return str(programs)
+
+
 def settings_of(programs, node):
     shown = run(os.path.join(programs, "tallyctl"), "config", "show", node.conf).stdout
     return set(re.findall(r"(?m)^[# ]*([a-z-]+) +=", shown))
@@ -274,8 +283,6 @@ class Merges(MergeTest):
 
 
 class PeerBelowTheReadLevel(Cluster):
-    """With `format = 4`, 0.11.0 advertises the read level of an earlier release."""
-
     def wait_for_status(self, node, pattern):
         def matches():
             done = node.ctl("status", check=False)
@@ -284,7 +291,7 @@ class PeerBelowTheReadLevel(Cluster):
 
     def test_it_gets_no_data_both_sides_say_why_and_the_totals_merge_after_its_upgrade(self):
         new, old = self.member("new", more="join-wait = 1s"), self.member("old")
-        old.programs, old.more = last_release_programs(), "join-wait = 1s\nformat = 4"
+        old.programs, old.more = outdated_programs(self.folder), "join-wait = 1s"
         self.acquainted([new, old])
         self.wait_for_status(new, "peer old is refused, because its version is too old.*upgrade it")
         self.assertEqual([node.count("hits")["TALLY_STATUS"] for node in (new, old, new)], ["PROVISIONAL"] * 3)
@@ -293,12 +300,7 @@ class PeerBelowTheReadLevel(Cluster):
         self.wait_for_status(old, "newer version.*upgrade this node")
         self.assertEqual((new.total("hits"), old.total("hits"), new.peer("old")["sent"]), (2, 1, 0))
 
-        old.stop()
-        old.programs = BIN
-        self.assertIn("format = 4", old.refused()[1])
-        old.more = ""
-        old.write_conf()
-        old.start()
+        install(old, BIN)
         eventually(lambda: new.total("hits") == old.total("hits") == 3, 60, "the totals have merged")
         self.assertSame([new, old], 60)
         new.ctl("status")
@@ -308,20 +310,14 @@ class InviterBelowTheReadLevel(MergeTest):
     @pytest.mark.slow
     def test_the_join_names_the_node_to_upgrade_and_succeeds_after_that_upgrade(self):
         office, branch = self.site("office"), self.site("branch")
-        conf = Path(office.conf)
-        settings = conf.read_text()
-        conf.write_text(settings + "\n[node]\nformat = 4\n")
-        install(office, last_release_programs())
+        install(office, outdated_programs(self.folder))
         dial(branch, "401", 7)
         join = "cluster", "join", *office.invite(), "--no-install", "--merge"
         refused = branch.ctl(*join, check=False)
         self.assertEqual(refused.returncode, 1)
         self.assertIn("office is refused, because its version is too old. Upgrade it", refused.stderr)
 
-        office.stop()
-        conf.write_text(settings)
-        office.programs = BIN
-        office.start()
+        install(office, BIN)
         branch.ctl(*join)
         wait_in_sync(office, branch)
         self.assertEqual(totals(office, "minutes"), {"401": 7})

@@ -11,7 +11,6 @@ from support.guards import GuardedCall
 from support.harness import BIN, ServerTest, call, eventually, run
 from support.http_api import request, token, wait_serving
 from support.phones import dial_out
-from support.releases import last_release_programs
 from support.shifted_clock import DAY, ShiftedClock
 
 PREPAID = {"MONTHLY_MINUTES": "500", "MONTHLY_CALLS": "50", "PREPAID": "301"}
@@ -121,13 +120,6 @@ class Stays(FrontDesk):
             self.assertEqual((done["cleared"], done["kept"], list(self.totals(phone))), (cleared, kept, kept))
             self.assertEqual(self.http("GET", f"statements/talk?of={phone}&stay=this")["rows"], [])
 
-    def correct_as_before(self, phone, name, amount, reason, per=None):
-        """Logs a reason as the last release did, and returns the correction's id."""
-        per = per or ("none" if name == "prepaid" else "month")
-        run(f"{last_release_programs()}/tallyctl", "-c", self.server.conf, "add", name, str(amount), "--of", phone,
-            "--per", per, "--reason", f"boss: {reason}")
-        return self.http("GET", f"events?name={name}&of={phone}&changes=true")["events"][0]["id"]
-
     def test_a_typed_reason_ends_no_stay(self):
         self.dial("201", 10)
         self.correct("201", "prepaid", -30, "paid")
@@ -146,61 +138,15 @@ class Stays(FrontDesk):
         self.assertRegex(self.ctl("check-out 201"), "(?s)32 to bill.*A total was cleared.* 2 of 32")
         self.assertIn("already billed 32 of the 32 minutes", self.ctl("bill"))
 
-    def forget_as_before(self, phone):
-        self.server.stop()
-        self.server.programs = last_release_programs()
-        self.server.start().ctl("forget", "minutes", "--of", phone)
-        self.server.stop()
-        self.server.programs = BIN
-        self.server.start()
-        wait_serving(self.port)
-
-    def test_a_script_that_still_deletes_totals_is_warned_that_the_last_stay_is_an_earlier_guests(self):
-        self.dial("201", 30)
-        self.forget_as_before("201")
-        self.dial("201", 2)
-        self.assertNotIn("was cleared", self.ctl("bill --of 201 --stay last"))
-        self.ctl("forget minutes --of 201")
-        self.assertRegex(self.ctl("bill --of 201 --stay last"), "(?s)30 to bill.*an earlier guest's bill")
-        self.assertIn("earlier guest's", self.http("GET", "statements/minutes?of=201&stay=last")["stay"]["warning"])
-        self.check_out("201")
-        self.dial("201", 4)
-        self.ctl("forget minutes --of 201")
-        self.assertNotIn("earlier guest's", self.ctl("bill --of 201 --stay last"))
-
-    def test_released_corrections_and_deletions_end_a_stay_only_before_the_first_note(self):
-        def end_in_each_way():
-            for minutes, reason in (1, "check-out"), (2, "reset"):
-                self.dial("201", minutes)
-                self.correct_as_before("201", "minutes", -minutes, reason)
-            self.dial("201", 4)
-            self.forget_as_before("201")
-            self.dial("201", 8)
-            undone = self.correct_as_before("201", "minutes", -8, "check-out")
-            self.correct("201", "minutes", 8, f"undo of {undone[:8]}")
-
-        end_in_each_way()
-        released = [(8, "deletion"), (4, "reset"), (2, "check-out"), (1, "log")]
-        self.assertEqual(self.stays("201", "minutes", "began"), released)
-        self.check_out("201")
-        end_in_each_way()
-        self.assertEqual(self.stays("201", "minutes", "began"), [(15, "check-out"), *released])
-        self.server.ctl("check-out", "201", "--undo")
-        self.assertEqual(self.stays("201", "minutes", "began"), [(23, "deletion"), *released[1:]])
-
-    def test_every_bill_warns_of_a_released_check_out_that_ended_no_stay(self):
+    def test_every_bill_warns_of_a_deleted_total_that_ended_no_stay(self):
         def warning(phone, user="boss", name="minutes"):
             return self.http("GET", f"statements/{name}?of={phone}&stay=this", user=user)["stay"].get("warning")
 
-        for phone, check_out in (("201", lambda: self.correct_as_before("201", "minutes", -7, "check-out")),
-                                 ("202", lambda: self.http("DELETE", "quotas/minutes/202")),
+        for phone, check_out in (("202", lambda: self.http("DELETE", "quotas/minutes/202")),
                                  ("203", lambda: self.http("DELETE", "quotas/prepaid/203"))):
             self.check_out(phone)
             check_out()
             self.dial(phone, 7)
-            undone = self.correct_as_before(phone, "minutes", -3, "check-out")
-            self.correct(phone, "minutes", 3, f"undo of {undone[:8]}")
-            self.correct_as_before(phone, "minutes", -1, "reset")
             self.http("DELETE", f"quotas/toll-fraud/{phone}")
             self.check_out(phone)
             self.server.ctl("check-out", phone, "--undo")

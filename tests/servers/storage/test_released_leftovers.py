@@ -147,3 +147,41 @@ class MergeWithAnArchiveOf080(ReleasedNodesTest):
         self.assertIn("lacked calls", " ".join((done.stdout + done.stderr).split()))
         eventually(lambda: bill("--since 2026-01-22 --until 2026-01-23T12:30") == (0, 68), 30, "the calls arrive")
         self.assertEqual(bill("--since 2026-01-01 --until 2026-01-23T12:30"), (4, 68))
+
+
+class ResetsOf0110(ReleasedNodesTest):
+    """Up to 0.11.0, a deleted total or a correction with the reason `check-out` or `reset` could end a stay.
+
+    201 used 30 minutes, which were deleted. 202 used 1, 2, 4 and 8 minutes, which were cleared in those three ways, and
+    by a correction that was undone. 203 did so before and after a check-out. After a check-out, 205 had 7 minutes
+    cleared by a correction, and then used 2 more."""
+
+    kind, release, addresses = "resets", "0.11.0", {"hotel": 31}
+    EARLY_STAYS = [(1, "log"), (2, "check-out"), (4, "reset"), (8, "deletion")]
+
+    def setUp(self):
+        super().setUp()
+        self.unpack()
+        self.hotel = self.member("hotel").start()
+
+    def stays(self, phone):
+        return self.rows(self.hotel, f"stays {phone}", "minutes", "began")[1]
+
+    def output(self, command):
+        done = self.hotel.ctl(*command.split())
+        return done.stdout + done.stderr
+
+    def test_they_end_a_stay_only_before_the_first_check_out(self):
+        self.assertEqual(self.stays("202"), self.EARLY_STAYS)
+        self.assertEqual(self.stays("203"), [*self.EARLY_STAYS, (15, "check-out")])
+        self.hotel.ctl("check-out", "203", "--undo")
+        self.assertEqual(self.stays("203"), [*self.EARLY_STAYS[:-1], (23, "deletion")])
+
+    def test_a_correction_that_ended_no_stay_causes_a_warning(self):
+        self.assertRegex(self.output("stays 205"), "did not end this stay.* 2 of 9")
+
+    def test_a_script_that_still_deletes_totals_is_warned_that_the_last_stay_is_an_earlier_guests(self):
+        self.hotel.ctl(*"count minutes --of 201 --per month --by 2".split())
+        self.assertNotIn("was cleared", self.output("bill --of 201 --stay last"))
+        self.hotel.ctl("forget", "minutes", "--of", "201")
+        self.assertRegex(self.output("bill --of 201 --stay last"), "(?s)30 to bill.*an earlier guest's bill")

@@ -7,11 +7,9 @@ from support.browser import HOSTILE
 from support.console import ENTER, TAB
 from support.faulty import FAULTY, Orders
 from support.guards import GuardedCall
-from support.harness import run
 from support.hotel_console import CAPPED, PREPAID, HotelConsoleTest
 from support.http_api import wait_serving
 from support.phones import describe
-from support.releases import last_release_programs
 
 
 class Stays(HotelConsoleTest):
@@ -27,16 +25,11 @@ class Stays(HotelConsoleTest):
         def talk(minutes):
             self.dial("minutes", "of=302", "per=month", f"by={minutes}", f"call-details=60/030555010{minutes}/1.7")
 
-        def correct_as_before(amount, reason):
-            """Logs a check-out or its undo as version 0.6.0 did, without a note of the stay."""
-            run(f"{last_release_programs()}/tallyctl", "-c", self.server.conf, "add", "minutes", str(amount),
-                "--of", "302", "--per", "month", "--reason", reason)
-
         talk(1)
-        correct_as_before(-1, "anna: check-out")
+        self.server.ctl("check-out", "302", "--force")
         talk(2)
         self.visit("phone?of=302", secret="secret-of-desk")
-        self.wait_numbers("0305550101", "0305550102")
+        self.wait_numbers("0305550102")
         self.window.act("#statement [name=range] [value=older]", "click")
         self.wait_text("#notice", "The log has 1 earlier stay.")
         self.window.act("#statement [name=range] :nth-child(2)", "click")
@@ -52,9 +45,8 @@ class Stays(HotelConsoleTest):
         self.wait_text("li", "Checked out")
         self.assertEqual(self.texts("li button"), [])  # An undo needs the right correct on minutes.
         talk(3)
-        for amount, reason in (-2, "check-out"), (2, "undo"), (-3, "check-out"):
-            self.clock.set(self.clock.now() + 60)
-            correct_as_before(amount, f"a: {reason}")
+        self.clock.set(self.clock.now() + 60)
+        self.server.ctl("forget", "minutes", "--of", "302")
         self.go("phone?of=302")
         self.wait_numbers("0305550103")
         self.wait("#statement .banner", lambda texts: texts[0].count("did not end this stay") == 1)
