@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "common/base/err.h"
+#include "common/request/author.h"
 #include "common/request/msg.h"
 
 struct pending;
@@ -26,6 +27,8 @@ struct pending_config {
     /* Sends a message to a worker, which may have disconnected since its request. */
     void (*send)(void *arg, uint64_t worker, const void *message, size_t len);
     void *arg;
+    /* Optional. Returns the author of a connection's requests, or NULL. */
+    const struct author *(*author)(void *arg, uint64_t worker);
 };
 
 /* Returns NULL if out of memory. */

@@ -10,6 +10,11 @@ struct completion *completion_from_id(uint64_t id)
     return (struct completion *)(uintptr_t)id;
 }
 
+const struct author *completion_author(uint64_t id)
+{
+    return completion_from_id(id)->author;
+}
+
 void completion_deliver(void *arg, uint64_t id, const struct msg_response *response)
 {
     struct completion *completion = completion_from_id(id);

@@ -24,6 +24,9 @@ struct stepped_request {
     struct stepped_request *prev, *next;
     uint64_t client, deadline_ms;
     struct control_steps steps;
+    uid_t uid;
+    struct author author;
+    struct id operation;       /* of its writes, unless the client names one */
     struct msg_request *write; /* an owned copy of the current write, or NULL */
     bool is_submitted, has_responded;
     size_t len;
@@ -110,6 +113,8 @@ static void accept_write(void *arg, const struct msg_request *write, unsigned wa
     if (r->write == NULL)
         return;
     r->completion.verb = write->verb;
+    if (id_is_zero(&r->author.operation))
+        r->author.operation = r->operation;
     randombytes_buf(&r->write->correlation_id, sizeof r->write->correlation_id);
     if (id_is_zero(&write->id)) {
         randombytes_buf(&r->write->id, sizeof r->write->id);
@@ -136,7 +141,11 @@ static enum err run_handler(struct node *node, struct msg_request *unused,
     (void)unused;
     if (err != ERR_OK)
         return err;
-    about.ask = (struct control_ask){.run = accept_write, .arg = r, .steps = &r->steps};
+    about.ask = (struct control_ask){.run = accept_write,
+                                     .arg = r,
+                                     .steps = &r->steps,
+                                     .uid = r->uid,
+                                     .author = &r->author};
     about.now_ms = now.mono_ms;
     response = control_answer(node, &about, r->message, r->len);
     if (response != NULL) {
@@ -210,13 +219,15 @@ bool stepped_requests_add(struct stepped_requests *all, uint64_t client,
 
     if (r == NULL)
         return false;
-    *r = (struct stepped_request){.completion = {.complete = on_complete},
-                                  .all = all,
-                                  .client = client,
-                                  .deadline_ms = now_ms + RESPONSE_MS,
-                                  .steps = {.uid = door_uid(all->listener, client)},
-                                  .len = len};
+    *r = (struct stepped_request){
+        .completion = {.complete = on_complete, .author = &r->author},
+        .all = all,
+        .client = client,
+        .deadline_ms = now_ms + RESPONSE_MS,
+        .uid = door_uid(all->listener, client),
+        .len = len};
     memcpy(r->message, message, len);
+    randombytes_buf(&r->operation, sizeof r->operation);
     DL_APPEND(all->running, r);
     all->count++;
     queue_step(r);

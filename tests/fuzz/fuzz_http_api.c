@@ -104,7 +104,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     http.target = next_line(&rest);
     http.authorization = next_header(&rest);
     http.idempotency_key = next_header(&rest);
-    http.user =
+    http.user = http.operation =
         http.idempotency_key; /* A line of its own would shift those of the corpus. */
     http.accept = next_header(&rest);
     http.host = next_header(&rest);

@@ -1,6 +1,5 @@
 #include "replica/control/phones/phone_request.h"
 
-#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -9,6 +8,7 @@
 #include "common/request/refusal.h"
 #include "common/rules/phone_labels.h"
 #include "replica/control/count_request.h"
+#include "replica/control/request_author.h"
 #include "replica/control/settings_shm.h"
 #include "replica/control/token_access.h"
 #include "replica/output/json_get.h"
@@ -114,17 +114,13 @@ void phone_request_read_all(struct phone_request *r)
 
 void phone_request_author(const struct phone_request *r, char author[PHONE_AUTHOR_SIZE])
 {
-    const uid_t uid = r->view->about.ask.steps->uid;
-    struct passwd entry, *user = NULL;
-    char buffer[4096];
+    char buffer[CONF_TOKEN_NAME_MAX + 1];
     const char *name = buffer;
 
     if (r->view->token != NULL)
         token_author(r->view, r->json, buffer);
-    else if (getpwuid_r(uid, &entry, buffer, sizeof buffer, &user) == 0 && user != NULL)
-        name = user->pw_name;
     else
-        snprintf(buffer, sizeof buffer, "uid-%u", (unsigned)uid);
+        name = request_unix_name(r->view->about.ask.uid);
     phone_note_copy_author(author, (struct slice){name, strlen(name)});
 }
 

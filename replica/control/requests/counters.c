@@ -328,6 +328,8 @@ static json_t *do_retire(const struct control_view *view, const json_t *json)
     if (item == NULL)
         return no_such_counter(view, name);
     was_hidden = item_is_hidden(item);
+    if (view->about.ask.author != NULL)
+        retirement.author = *view->about.ask.author;
     retirement.name = name;
     retirement.name_len = (uint8_t)strlen(name);
     retirement.reason = reason;

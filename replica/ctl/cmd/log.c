@@ -24,7 +24,8 @@ static const struct table_layout counts_layout = {
                {"number", "number", TABLE_NUMBER},
                {"numbers", "numbers", TABLE_WORD},
                {"tag", "tag", TABLE_TEXT},
-               {"change", "op", TABLE_WORD}},
+               {"change", "op", TABLE_WORD},
+               {"by", "by", TABLE_TEXT}},
 };
 static const struct table_layout notes_layout = {
     .column = {{"time", "time_ms", TABLE_TIME},
@@ -33,7 +34,8 @@ static const struct table_layout notes_layout = {
                {"note", "name", TABLE_TEXT},
                {"of", "of", TABLE_KEY},
                {"value", "value", TABLE_TEXT},
-               {"until", "ends_ms", TABLE_TIME}},
+               {"until", "ends_ms", TABLE_TIME},
+               {"by", "by", TABLE_TEXT}},
 };
 
 static void begin(void *arg)
@@ -124,7 +126,7 @@ static enum ctl_exit log_run(struct ctl *ctl)
 
 const struct ctl_command ctl_log_command = {
     .name = "log",
-    .summary = "list counts, or other changes, with time and node",
+    .summary = "list counts, or other changes, with time and author",
     .description =
         "Numbers are FINAL or PROV. (PROVISIONAL: other nodes may have issued the same\n"
         "number). TIME is 2026-11-23T15:04:05Z, '2026-11-23 15:04', 15:04, or 10m for\n"

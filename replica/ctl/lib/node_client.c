@@ -18,6 +18,7 @@
 #include "common/conf/conf.h"
 #include "common/ipc/ipc.h"
 #include "replica/ctl/lib/ctl.h"
+#include "replica/ctl/lib/operation.h"
 #include "replica/ctl/lib/place.h"
 #include "replica/engine/block/streams.h"
 #include "replica/engine/dir/key.h"
@@ -216,12 +217,29 @@ static enum err ready_dial(struct ctl_node *node)
     return node->dial_ready ? ERR_OK : ERR_MEMORY;
 }
 
+/* Returns the text to send, or NULL if out of memory. */
+static char *format_request(const struct ctl_node *node, const json_t *request)
+{
+    json_t *copy = json_copy((json_t *)request);
+    char *text;
+
+    if (node->logs_authors) {
+        const struct author_claim claim = ctl_operation();
+
+        json_object_set_new(copy, "operation", json_string(claim.key.at));
+        json_object_set_new(copy, "token_user", json_string(claim.user.at));
+    }
+    text = json_dumps(copy, JSON_COMPACT);
+    json_decref(copy);
+    return text;
+}
+
 /* Errors: as in common/ipc/dial.h; ERR_MALFORMED; ERR_FULL: it said all the time that it could not yet;
  * ERR_VERSION: it closed every connection at the greeting. */
 static enum err ask_until(struct ctl_node *node, const json_t *request, uint64_t end_ms,
                           json_t **reply)
 {
-    char *text = json_dumps(request, JSON_COMPACT);
+    char *text = format_request(node, request);
     enum err err = text == NULL ? ERR_MEMORY : ready_dial(node);
 
     node->outcome_unknown = false;
@@ -267,6 +285,9 @@ static enum err ask_within(struct ctl_node *node, const json_t *request, unsigne
             return err;
         exit_if_too_old(*reply);
         node->needs_version_check = false;
+        node->logs_authors =
+            node->socket == NULL &&
+            strverscmp(json_get_text(*reply, "version", OLDEST_NODE), "0.13") >= 0;
         if (is_status)
             return ERR_OK;
         json_decref(*reply);

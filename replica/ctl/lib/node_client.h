@@ -23,6 +23,7 @@ enum { CTL_TIMEOUT_MS = 10000 };
 struct ctl_node {
     bool running;
     bool needs_version_check; /* It was running when opened, and has not responded yet. */
+    bool logs_authors;        /* Its control socket accepts an author's claim. */
     /* the directory is a backup made by tallyctl backup, not a live state directory */
     bool is_backup;
     bool dial_ready;    /* the IPC connection state, `dial`, has been initialized */

@@ -440,6 +440,7 @@ enum core_verdict core_retire(struct core *core, const struct core_retirement *w
                     .text = wanted->reason,
                     .text_len = wanted->reason_len,
                     .id = wanted->id};
+    const struct authored_ops ops = core_begin_authored(core, &wanted->author, &space);
     struct item *admitted;
 
     assert(core->gathered_count == 0);
@@ -459,6 +460,7 @@ enum core_verdict core_retire(struct core *core, const struct core_retirement *w
         return CORE_RESPONDED;
     op.before = item->total + item->reserved;
     core_gather(core, &op, admitted);
+    core_end_authored(core, &ops);
     *status = core_status(core);
     return CORE_WAITS;
 }

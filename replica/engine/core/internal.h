@@ -136,6 +136,15 @@ size_t core_gathered_ids(const struct core *core);
 /* Returns true if the pending block can take `ops` more counter ops and stay within
  * `space` bytes. */
 bool core_fits(const struct core *core, size_t ops, size_t space);
+/* The ops that are added between these two calls get an author record, unless `author` is NULL
+ * or empty. The first call takes the record's bytes off *space. */
+struct authored_ops {
+    const struct author *author;
+    uint32_t first_group, first_op;
+};
+struct authored_ops core_begin_authored(struct core *core, const struct author *author,
+                                        size_t *space);
+void core_end_authored(struct core *core, const struct authored_ops *ops);
 /* Defers the response to a write until the pending log block is durable and the peers
  * have acknowledged it; the component's settle() callback then completes the response. A
  * component's submit() callback calls this after adding its ops, and returns the

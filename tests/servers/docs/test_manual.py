@@ -303,9 +303,10 @@ class Json(Cluster):
         self.ask("count", node, "count", "hits", "--id", "once")
         self.ask("count", node, "count", "hits", "--id", "once", "--by", "2")
         self.ask("set", node, "set", "set-anew", "7")
-        with open(os.path.join(self.folder, "counters.csv"), "w", encoding="utf-8") as file:
-            file.write("hits,1042\nno name,1\n")
-        self.ask("import", node, "import", file.name)
+        for text, words in ("hits,1042\nno name,1\n", []), ("imported,3\n", ["--yes"]):
+            with open(os.path.join(self.folder, "counters.csv"), "w", encoding="utf-8") as file:
+                file.write(text)
+            self.ask("import", node, "import", file.name, *words)
         self.ask("retire", node, "retire", "hits")
         self.ask("close", node, "close", "election", "--forget")
         self.ask("remember", node, "remember", "agent=201", "--of", "anna", "--for", "24h")

@@ -47,8 +47,8 @@ class LogOfNotes(Cluster):
         node.stop()
         clock = r"\d{4}-\d\d-\d\d [\d:.]+"
         self.assertRegex(run(TALLYCTL, "-c", node.conf, "log", "--notes", "blacklist", "--of", "0301234567").stdout,
-                         rf"\A{clock} test +remember blacklist +49301234567 +spam  until {clock}\n"
-                         rf"{clock} test +forget +blacklist +49301234567\n\Z")
+                         rf"\A{clock} test +remember blacklist +49301234567 +spam  until {clock}\tby unix:\S+\n"
+                         rf"{clock} test +forget +blacklist +49301234567\tby unix:\S+\n\Z")
         self.assertIn("its country is unknown", node.ctl("log", "--notes", "--of", "0301234567").stderr)
 
     def test_keys_and_values_stay_text_and_similar_keys_stay_apart(self) -> None:

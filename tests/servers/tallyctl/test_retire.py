@@ -53,8 +53,8 @@ class Retire(ServerTest):
         node.ctl("retire", "old-1", "--reason", "last month")
         node.ctl("retire", "old-1", "--undo")
         said = node.ctl("log", "--counter", "old-1").stdout.splitlines()
-        self.assertRegex(said[-2], r" old-1 +retire +2 FINAL last month$")
-        self.assertRegex(said[-1], r" old-1 +show +2 FINAL *$")
+        self.assertRegex(said[-2], r" old-1 +retire +2 FINAL last month\tby unix:\S+$")
+        self.assertRegex(said[-1], r" old-1 +show +2 FINAL *\tby unix:\S+$")
         lines = [json.loads(line) for line in node.ctl("--json", "log", "--counter", "old-1").stdout.splitlines()]
         self.assertEqual([(row.get("op"), row["amount"], row["number"]) for row in lines],
                          [(None, 1, 1), (None, 1, 2), ("retire", 0, 2), ("show", 0, 2)])

@@ -14,7 +14,7 @@ class ConsoleProxy
     /** The node ends a query after a minute, and an upload after ten. */
     private const QUERY_SECONDS = 90;
     private const UPLOAD_SECONDS = 660;
-    private const REQUEST_HEADERS = ['content-type', 'idempotency-key'];
+    private const REQUEST_HEADERS = ['content-type', 'idempotency-key', 'tally-operation'];
     private const RESPONSE_HEADERS =
         '/^(content-(type|security-policy)|x-[\w-]+|referrer-policy|cache-control|retry-after|tally-[\w-]+):/i';
 

@@ -16,6 +16,7 @@
 #include "replica/ctl/lib/client/total_correction.h"
 #include "replica/ctl/lib/history/progress.h"
 #include "replica/ctl/lib/interrupt.h"
+#include "replica/ctl/lib/operation.h"
 
 /* Lines per batch. A batch needs no more disk syncs than a single line, so it does not
  * slow down calls. */
@@ -201,6 +202,7 @@ enum ctl_exit import_apply(struct ctl *ctl, struct import *import)
     enum ctl_exit code = b != NULL ? CTL_OK : CTL_FAILED;
     size_t next = 0;
 
+    ctl_operation_is_import();
     interrupt_catch();
     while (code == CTL_OK && next < import->count && !interrupt_seen()) {
         const size_t first = next;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/text/time_text.h"
+#include "replica/ctl/lib/history/author_text.h"
 #include "replica/ctl/lib/history/event_list.h"
 
 struct printer {
@@ -14,7 +15,7 @@ struct printer {
 static void print_line(const json_t *row)
 {
     const char *name = json_get_text(row, "name", ""),
-               *text = json_get_text(row, "text", "");
+               *text = json_get_text(row, "text", ""), *by = json_get_text(row, "by", "");
     char when[TIME_TEXT_SIZE];
 
     time_text_plain(json_get_unsigned(row, "time_ms"), when);
@@ -33,7 +34,7 @@ static void print_line(const json_t *row)
         fputs("  ", stdout);
         ctl_print_text(text, strlen(text));
     }
-    putchar('\n');
+    author_end_line(by, strlen(by));
 }
 
 static const struct table_layout layout = {
@@ -46,7 +47,8 @@ static const struct table_layout layout = {
                {"period", "period", TABLE_WORD},
                {"amount", "amount", TABLE_NUMBER},
                {"text", "text", TABLE_TEXT},
-               {"until", "ends_ms", TABLE_TIME}},
+               {"until", "ends_ms", TABLE_TIME},
+               {"by", "by", TABLE_TEXT}},
     .print_plain = print_line,
 };
 

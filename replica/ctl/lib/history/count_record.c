@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/text/time_text.h"
+#include "replica/ctl/lib/history/author_text.h"
 #include "replica/output/out.h"
 
 /* Returns the status of the numbers that the event's node computed by itself. */
@@ -53,7 +54,7 @@ void count_record_print(const struct event *event)
            event->name.len, event->name.bytes, op != NULL ? op : amount, number.value,
            strcmp(number.status, "PROVISIONAL") == 0 ? "PROV." : number.status);
     ctl_print_text(event->text.bytes, event->text.len);
-    putchar('\n');
+    author_end_line(event->by.bytes, event->by.len);
 }
 
 /* ---- JSON ---- */
@@ -98,5 +99,5 @@ json_t *count_record_json(const struct event *event)
                             event->final == EVENT_FINAL_KNOWN
                                 ? json_integer(event->final_number)
                                 : json_null());
-    return json;
+    return event_add_author(json, event);
 }

@@ -68,6 +68,7 @@ enum core_verdict core_close(struct core *core, const struct core_closing *wante
     const struct id voter = id_of_voter(wanted->name, wanted->name_len, "", 0);
     const struct closed_vote *closed =
         closed_votes_find(&core_voting(core)->closed, &voter);
+    const struct authored_ops ops = core_begin_authored(core, &wanted->author, &space);
     struct closed_vote sums = {.len = 0};
     bool ok;
 
@@ -85,6 +86,7 @@ enum core_verdict core_close(struct core *core, const struct core_closing *wante
         add_close_ops(core, wanted, &sums);
     else
         *status = STATUS_UNAVAILABLE;
+    core_end_authored(core, &ops);
     free(sums.voids);
     return ok ? CORE_WAITS : CORE_RESPONDED;
 }
