@@ -9,7 +9,7 @@ x-node: &node
   pull_policy: never
   command: ["sh", "/join.sh", "node-1", "node-2", "node-3"]
   restart: always
-  stop_grace_period: 90s
+  stop_grace_period: 120s
   environment:
     # Daily counters and quotas reset at midnight in this time zone, such as Europe/Berlin.
     TZ: UTC

@@ -14,9 +14,9 @@ services:
     hostname: tally
     # podman starts it again at a boot only with this policy.
     restart: always
-    # A stop takes up to twice drain-time plus answer-time of tally.conf, 70 s by default, and a checkpoint. An old
-    # podman-compose does not know this setting: there, stop with `podman-compose ... down -t 90`.
-    stop_grace_period: 90s
+    # A stop takes up to 60 s plus drain-time and answer-time of tally.conf, 100 s by default, and a checkpoint. An old
+    # podman-compose does not know this setting: there, stop with `podman-compose ... down -t 120`.
+    stop_grace_period: 120s
     ports:
       # FastAGI has neither passwords nor encryption: publish it to other machines only behind a firewall.
       # On a FreePBX machine, write "127.0.0.1:4673:4573".

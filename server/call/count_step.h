@@ -11,6 +11,11 @@ bool count_step_build_count(struct call *call, const struct script_step *step,
 bool count_step_build_get(struct call *call, const struct script_step *step,
                           int64_t unix_s, struct msg_request *request);
 
+/* A quota without a period whose name contains the date gets new keys every day or month. This marks
+ * its count, so that the old keys give up their space and do not fill the node. */
+void count_step_mark_dated_quota(struct msg_request *request, bool has_day,
+                                 bool has_month);
+
 /* Expands and validates the name of a counter, note or limit. `what` is the noun for
  * error messages, such as "counter". Returns false, with ${error} set, if the name is
  * invalid. */

@@ -1,5 +1,5 @@
-"""Asterisk retries a count for seven days, unless a node may have stored it. The include file is the shipped one, and
-Asterisk's clock is advanced."""
+"""Asterisk retries a report for seven days, whatever has happened to earlier attempts. The include file is the shipped
+one, and Asterisk's clock is advanced."""
 
 import os
 import re
@@ -11,7 +11,7 @@ import pytest
 from support.asterisk.metered_calls import DIAL, meter
 from support.asterisk.metered_office import MeteredOffice, number_on, reported
 from support.asterisk.one_asterisk import install_tally_agi
-from support.asterisk.outage_calls import BACKLOG, EXTRA_CHANNELS, MONTHLY, RESERVED_DESCRIPTORS, OutageTest
+from support.asterisk.outage_calls import BACKLOG, MONTHLY, OUTAGE_CHANNELS, RESERVED_DESCRIPTORS, OutageTest
 from support.asterisk.pbx import write
 from support.asterisk.softphones import OK
 from support.harness import BIN, eventually, memory_kib, seconds
@@ -60,17 +60,17 @@ class Retries(LongOutageTest):
         self.node_.kill()
 
     def accept_one_attempt(self, response=b""):
-        """Stands in for a node that reads a count, and then dies or responds."""
+        """Stands in for a node that reads a report, and then dies or responds."""
         call = self.office.direct("101", number_on(0))
         with socket.create_server(("127.0.0.1", self.node_.port)) as server:
             server.settimeout(seconds(30))
             call.hang_up()
             self.ledger["101"] += 1
             request = b""
-            while b"agi_network_script: count\n" not in request:
+            while b"agi_network_script: @report\n" not in request:
                 with server.accept()[0] as link, link.makefile("rb") as lines:
                     request = b"".join(iter(lambda: lines.readline().lstrip(b"\n"), b""))
-                    if response and b"agi_network_script: count\n" in request:
+                    if response and b"agi_network_script: @report\n" in request:
                         link.sendall(response)
                         lines.readline()
 
@@ -78,7 +78,7 @@ class Retries(LongOutageTest):
         self.place_calls(BACKLOG)
         self.end_round(6 * DAY)
         eventually(lambda: self.waiting_counts() == BACKLOG, 30, "the manual's command shows the backlog")
-        self.assertLessEqual(self.retrying_channels(), EXTRA_CHANNELS)
+        self.assertLessEqual(self.retrying_channels(), OUTAGE_CHANNELS)
         self.node_.start()
         self.assertAllCounted()
         self.assertEqual(self.waiting_counts(), 0)
@@ -90,10 +90,27 @@ class Retries(LongOutageTest):
         self.assertCountEqual(re.findall(r"ERROR\[.* of a call \(id (.*)\)\.", self.office.pbx.log()[self.log_start:]),
                               self.office.call_ids())
 
-    def test_a_count_that_a_node_may_have_stored_is_not_sent_after_its_id_has_expired(self):
+    def test_a_report_that_a_node_may_have_stored_is_retried_for_days(self):
         self.accept_one_attempt()
-        self.end_round(9 * MINUTE + 30)
-        self.wait_logged()
+        self.end_round(DAY)
+        self.node_.start()
+        self.assertAllCounted()
+
+    def test_one_channel_retries_forty_reports_and_logs_at_most_30_mb_a_day(self):
+        self.place_calls(40)
+        self.end_round(DAY - HOUR)
+        self.assertLessEqual(self.retrying_channels(), OUTAGE_CHANNELS)
+        start = len(self.office.pbx.flush_log())
+        self.wait_executed("send@tally-minutes:3", 3, start, 60)
+        log = self.office.pbx.log()[start:]
+        attempts = [found.start() for found in re.finditer(r"Executing \[send@tally-minutes:3]", log)]
+        # Each attempt is followed by a sleep of ten seconds.
+        rounds = log[attempts[0]:attempts[2]]
+        self.assertEqual(rounds.count('"0?Wait(0.03):WaitDigit(10)"'), 2)
+        print(f"{len(rounds) / 20 * DAY / 1e6:.1f} MB a day")
+        self.assertLessEqual(len(rounds) / 20 * DAY, 30e6)
+        self.node_.start()
+        self.assertAllCounted()
 
     @pytest.mark.long
     def test_a_count_that_the_node_has_refused_for_now_is_retried_for_days(self):
@@ -109,23 +126,21 @@ class Retries(LongOutageTest):
                                     [f"127.0.0.1:{self.node_.port}"])
         self.use(f" same => n,Set(TALLY={program},)\n" + meter(MONTHLY) + DIAL)
         self.accept_one_attempt()
-        self.end_round(9 * MINUTE + 30)
-        self.wait_logged()
-        self.ledger.clear()
-        self.log_start = len(pbx.flush_log())
         self.place_calls(4)
         self.end_round(DAY)
         self.node_.start()
         self.assertAllCounted()
 
-    @pytest.mark.long
-    def test_the_last_release_bills_the_counts_of_a_long_outage(self):
-        self.place_calls(BACKLOG)
-        self.end_round(DAY)
+    def test_reports_wait_while_the_node_has_the_last_release(self):
         self.node_ = self.node("old", port=self.node_.port, scripts="", workers=1)
-        self.node_.programs = last_release_programs()
+        programs, self.node_.programs = self.node_.programs, last_release_programs()
         self.node_.start()
-        self.place_calls(4)
+        self.place_calls(8)
+        self.end_round(DAY)
+        self.assertEqual((self.waiting_counts(), self.logged(), reported(self.node_, "minutes")), (8, [], {}))
+        self.node_.kill()
+        self.node_.programs = programs
+        self.node_.start()
         self.assertAllCounted()
 
     @pytest.mark.long
@@ -142,7 +157,6 @@ class Retries(LongOutageTest):
 @pytest.mark.long
 class RetriesOn16(Retries):
     release = 16
-    test_tally_agi_gets_the_same_retries = None  # After any FastAGI request, this Asterisk can lose an exit status.
 
 
 @pytest.mark.long
@@ -174,7 +188,7 @@ class BusyDay(LongOutageTest):
             self.place_calls(self.calls_per_hour)
             self.connect_emergency_call()
             self.end_round(HOUR)
-            self.assertLessEqual(channels := self.retrying_channels(), EXTRA_CHANNELS)
+            self.assertLessEqual(channels := self.retrying_channels(), OUTAGE_CHANNELS)
             reserve = RESERVED_DESCRIPTORS * (2 if self.release == 16 else 1)
             eventually(lambda: self.descriptors() <= idle + reserve, 60, "the reserve suffices")
             peaks.append((channels, self.descriptors() - idle))

@@ -1,5 +1,5 @@
-/* tests/fuzz/fuzz_time_left.c: Fuzzes the arguments of @left and of a meter's get, and the results
- * that the state process returns for them. The input is the arguments, separated by commas.
+/* tests/fuzz/fuzz_time_left.c: Fuzzes the arguments of @left, of @report and of a meter's get, and the
+ * results that the state process returns for them. The input is the arguments, separated by commas.
  * Every request must be valid, and every call must end after a bounded number of steps.
  * The input is also parsed as the setting of the warning tone. */
 #include <assert.h>
@@ -42,7 +42,11 @@ static struct msg_response respond(const struct msg_request *request, struct rea
     struct msg_response response = {.status = statuses[read_u8(r) % 4]};
     struct lease_query query;
 
-    assert(request->verb == VERB_GET || request->verb == VERB_RECALL);
+    assert(request->verb == VERB_GET || request->verb == VERB_RECALL ||
+           request->is_report);
+    for (const struct msg_request *c = request; c != NULL && c->is_report;
+         c = c->next_count)
+        assert(c->amount > 0 && name_valid(c->name, c->name_len));
     assert(name_valid(request->name, request->name_len));
     assert(request->text.len == 0 || lease_msg_read_query(request, &query));
     response.total = (int64_t)read_u64(r) % TOTAL_MAX;
@@ -98,6 +102,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
          script_compile(conf, &table, &error) != ERR_OK))
         abort();
     run(table, "@left", data, size);
+    run(table, "@report", data, size);
     run(table, "get", data, size);
     parse_tone_setting(data, size);
     return 0;

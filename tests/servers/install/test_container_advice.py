@@ -38,7 +38,7 @@ class ContainerAdvice(ServerTest):
         for name in "compose", "cluster":
             text = text_of(f"deploy/container/{name}.yaml")
             number, unit = re.search(r"stop_grace_period: (\d+)([sm])", text).groups()
-            self.assertGreater(int(number) * (60 if unit == "m" else 1), 2 * drain + answer, name)
+            self.assertGreater(int(number) * (60 if unit == "m" else 1), max(60, drain) + drain + answer, name)
 
     def test_only_sources_that_consider_the_container_name_the_commands_of_a_host(self):
         found = {str(path.relative_to(ROOT))

@@ -2,8 +2,10 @@
 
 Every call lasts less than a minute, so each answered call is one minute on its phone's bill."""
 
+import json
 import os
 import re
+import shlex
 import time
 from collections import Counter
 
@@ -15,9 +17,10 @@ from support.harness import ROOT, alive, eventually
 
 PHONES = "101", "102", "103", "104"
 MONTHLY = "minutes,of=phone,per=month"
-SENDERS = 32
-# Calls that end at the same instant can each start one more sender or holder.
-EXTRA_CHANNELS = SENDERS + 1 + 2 * len(PHONES)
+SENDERS = 32  # The most first attempts that wait for a frozen node.
+# The retrier and the holder. Calls that end at the same instant can each start one more holder.
+OUTAGE_CHANNELS = 2 + len(PHONES)
+EXTRA_CHANNELS = SENDERS + OUTAGE_CHANNELS + len(PHONES)
 BACKLOG = SENDERS + 24  # So many calls exceed that.
 RESERVED_DESCRIPTORS = 131  # As in doctor's estimate.
 
@@ -78,8 +81,16 @@ class OutageTest(MinutesTest):
 
     def logged(self):
         """Returns the phone and the id of each booking command in Asterisk's log."""
-        return re.findall(r"(?m)ERROR.*To book it run: .* --of '(\w+)'.* --id '(.*)'$",
+        return re.findall(r"(?m)ERROR.*To book it run: .* --of '(\w+)'.* --id '(.*?)'(?:.*')?$",
                           self.office.pbx.log()[self.log_start:])
+
+    def book_logged_calls(self):
+        for command in re.findall(r"(?m)ERROR.*To book it run: tallyctl (.*')$", self.office.pbx.log()[self.log_start:]):
+            self.node_.ctl(*shlex.split(command))
+
+    def to_bill(self):
+        rows = map(json.loads, self.node_.ctl("--json", "bill", "--month", "this", check=False).stdout.splitlines())
+        return {row["of"]: row["to_bill"] for row in rows if "of" in row}
 
     def records_of_extra_channels(self):
         return [record["Channel"] for record in self.office.pbx.flush_records(0)
