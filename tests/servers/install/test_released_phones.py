@@ -106,4 +106,4 @@ class PhonesOf0110(ReleasedPhones):
 
 
 class PhonesOf0120(ReleasedPhones):
-    release, locked_ms, last_contact = "0.12.0", (1769860804142, 1770120003751), "2026-01-15 12:00:05"
+    release, locked_ms, last_contact = "0.12.0", (1769860804142, 1770120003751), "2026-01-15 12:00:08"

@@ -15,7 +15,7 @@ from support.released_nodes import ReleasedNodesTest, also_for_later_releases
 PRICE_COLUMNS = "site", "route", "since_ms", "price", "currency"
 # When each release's archive got its second price of `abroad` and the price of b-, and when 202 and 204 were removed.
 TIMES = {"0.11.0": (1768910400388, 1768046400806, 1768910400519, 1768910400561),
-         "0.12.0": (1768910402336, 1768046405955, 1768910404159, 1768910404323)}
+         "0.12.0": (1768910402336, 1768046405955, 1768910404159, 1768910404964)}
 CHARGE_COLUMNS = "of", "to_bill", "charge", "currency"
 # The charges of b-201 and of the total are in two currencies, so they have no sum.
 JANUARY = [("202", 40, "4.00", "EUR"), ("204", 3, "0.30", "EUR"), ("301", 21, "10.758", "EUR"), ("303", 0, "0", None),

@@ -8,8 +8,8 @@ import pytest
 
 from support.front_desk import BOSS, FrontDesk, wait_for_terms
 from support.guards import GuardedCall
-from support.harness import BIN, ServerTest, call, eventually, run
-from support.http_api import request, token, wait_serving
+from support.harness import ServerTest, call, eventually
+from support.http_api import request, token
 from support.phones import dial_out
 from support.shifted_clock import DAY, ShiftedClock
 
