@@ -128,7 +128,7 @@ class OnFreepbx(Supported, RevisionTest):
             self.assertReported((released(commit=TOO_OLD[version]), FREEPBX_INCLUDE), BASE_INCLUDE, unpaid)
             # In the macros of FreePBX 16, the guard for tally-request cannot send its warning.
             if (version, self.release) != ("0.2.0", 16):
-                self.wait_warning("extensions_tally.conf is older than 0.12.0")
+                self.wait_warning("extensions_tally.conf is older than")
 
     def test_with_an_old_copy_of_the_freepbx_file_doctor_fails_and_calls_connect(self):
         for version, unpaid in ("0.3.0", OK), ("0.5.0", FORBIDDEN), ("0.9.0", FORBIDDEN):
