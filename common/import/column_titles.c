@@ -111,6 +111,7 @@ static const char *const known_titles[] = {
         "|description|label|reason|beschreibung|bezeichnung|grund|motif|motivo|raison|",
     [TITLE_REMARK] =
         "|comment|comments|note|notes|remark|remarks|bemerkung|kommentar|notiz|",
+    [TITLE_SECRET] = "|secret|password|md5secret|vmpwd|voicemail vmpwd|passwort|",
     [TITLE_EXPIRY] =
         "|until|expires|expires at|expires on|expiry|expiry date|expiry time|expiration"
         "|expiration date|end date|valid until|valid till|valid to|blocked until|gültig bis"

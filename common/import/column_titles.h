@@ -12,11 +12,12 @@ enum column_title {
     TITLE_KEY,
     TITLE_EXTENSION,
     TITLE_PHONE,
-    TITLE_VALUE,
+    TITLE_VALUE,  /* From here to TITLE_ADDED, a column describes the keys. */
     TITLE_TARGET, /* where calls go */
     TITLE_NAME,
     TITLE_DESCRIPTION,
     TITLE_REMARK,
+    TITLE_SECRET,
     TITLE_EXPIRY,
     TITLE_ADDED, /* a time that is not an expiry time */
     TITLE_INDEX, /* row numbers */

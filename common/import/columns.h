@@ -28,7 +28,8 @@ struct columns {
     /* Each of these may be COLUMNS_NONE. Only an export has a column of note names. */
     size_t name, until;
     enum date_order date_order;
-    size_t width; /* a row with more cells is malformed */
+    size_t width; /* a row with more cells has an unquoted separator in one of them */
+    size_t last;  /* the last column in use */
     size_t used;  /* number of columns, up to the last that has any data */
     enum column_title key_title, value_title;
     bool numbers, whole;     /* most keys are numbers, or even whole phone numbers */

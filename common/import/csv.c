@@ -146,6 +146,9 @@ static const char *split_row(struct csv_row *row, const char *end, char separato
             add_cell(row, trim_cell((struct slice){text.at + at, len}), &to);
         if (at + len == text.len || text.at[at + len] != separator)
             break;
+        if (row->first_doubtful > row->count && at + len + 1 < text.len &&
+            text.at[at + len + 1] == ' ')
+            row->first_doubtful = row->count - 1;
     }
     row->raw.len = at + len;
     return error;
@@ -156,6 +159,7 @@ bool csv_next(struct lines *lines, char separator, struct csv_row *row)
     while (lines_next(lines, &row->raw)) {
         row->line = lines->number;
         row->count = row->used = row->filled = 0;
+        row->first_doubtful = SIZE_MAX;
         row->error = split_row(row, lines->end, separator);
         lines_skip_to(lines, row->raw.at + row->raw.len);
         if (row->error != NULL)

@@ -20,6 +20,8 @@ struct csv_row {
     size_t count;      /* number of cells */
     size_t used;       /* the same without trailing empty cells */
     size_t filled;     /* number of cells that are not empty */
+    size_t
+        first_doubtful; /* the first cell whose separator is followed by a space, as in prose */
     /* NUL-terminated, without quotes or the escapes of csv_escape(); points into `text`.
      * A line break within a cell is one \n. */
     struct slice cell[CSV_COLUMNS_MAX];

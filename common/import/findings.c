@@ -11,6 +11,8 @@ const struct finding_type finding_types[FINDING_KINDS] = {
                       "to store such keys, use --keys as-is"},
     [FINDING_NO_PHONE] = {"no_phone", "a total or a placeholder in place of a phone",
                           "if it is a phone, use --keys as-is"},
+    [FINDING_TOTAL] = {"total", "a total in place of a key",
+                       "if it is a key, add its note separately"},
     [FINDING_EXPIRED] = {"expired", "an expiry time in the past", ""},
     [FINDING_MALFORMED] = {"malformed", "an invalid format", ""},
     [FINDING_DAMAGED] = {"damaged", "a number that a spreadsheet has damaged",
@@ -46,6 +48,14 @@ const struct finding_type finding_types[FINDING_KINDS] = {
     [FINDING_BARE_PREFIX] =
         {"bare_prefix", "a prefix that may be national or international",
          "use --prepend + for country codes, --prepend 0 for area codes that lack their 0, or --prepend none"},
+    [FINDING_NORMALIZED] =
+        {"normalized", "a key that the node reads as a phone number",
+         "it is listed in international form, and calls still find it"},
+    [FINDING_PHONE_OR_CODE] =
+        {"phone_or_code", "a key that may be a phone number or a code",
+         "it is stored as a phone number, unless you use --prepend none"},
+    [FINDING_TITLES] = {"titles", "only words",
+                        "check that the file is more than a header"},
     [FINDING_OVERRIDES] =
         {"overrides", "a key that an earlier line has with another value",
          "the last line wins, so check whether the keys are in another column"},

@@ -1,8 +1,10 @@
 #include "common/import/import_line.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "common/conf/datetime.h"
+#include "common/request/key.h"
 #include "common/request/note_validation.h"
 
 static struct voter_text text_of(const struct notes_file *source, struct slice text)
@@ -34,7 +36,7 @@ static bool parse_expiry(const struct notes_file *source, struct import_line *l)
     return l->error[0] == '\0';
 }
 
-static bool make_request(const struct notes_file *source, struct import_line *l)
+bool import_line_make_request(const struct notes_file *source, struct import_line *l)
 {
     if (l->row.error != NULL) {
         snprintf(l->error, sizeof l->error, "%s", l->row.error);
@@ -53,11 +55,31 @@ static bool make_request(const struct notes_file *source, struct import_line *l)
     return false;
 }
 
+/* The node normalizes a new key that looks like a phone number, unless it comes from an export. */
+static void keep_key_as_is(const struct notes_file *source, struct import_line *l)
+{
+    const char *prepend = source->options->prepend;
+    const enum key_fate fate = key_fate_of(&l->request);
+
+    if (fate == KEY_UNCHANGED || source->columns.key_title == TITLE_PHONE ||
+        notes_file_is_stored(source, l->row.of))
+        return;
+    if (fate == KEY_NORMALIZED || source->options->over_http)
+        l->row.finding = FINDING_NORMALIZED;
+    else if (fate == KEY_KEEPABLE || (prepend != NULL && strcmp(prepend, "none") == 0))
+        l->request.key_form = KEY_FROM_EXPORT;
+    else
+        l->row.finding = FINDING_PHONE_OR_CODE;
+}
+
 void import_line_parse(const struct notes_file *source, struct import_line *line)
 {
     line->error[0] = '\0';
     line->ends_ms = 0;
-    line->accepted = line->row.skipped == NULL && make_request(source, line);
+    line->accepted = line->row.skipped == NULL && import_line_make_request(source, line);
+    if (line->accepted && source->format == NOTES_FILE_LIST &&
+        import_confirms_keys(source->options) && !import_is_of_labels(source->options))
+        keep_key_as_is(source, line);
 }
 
 bool import_line_next(struct notes_file *source, struct import_line *line)

@@ -19,5 +19,7 @@ struct import_line {
 void import_line_parse(const struct notes_file *source, struct import_line *line);
 /* Reads and parses the next line. Returns false at the end of the file. */
 bool import_line_next(struct notes_file *source, struct import_line *line);
+/* The part of import_line_parse() that consults no stored note. Returns false if the row is invalid. */
+bool import_line_make_request(const struct notes_file *source, struct import_line *line);
 
 #endif

@@ -27,9 +27,8 @@ static struct plan_note *find_stored(struct importer *im, struct slice key)
     line.row.of = key;
     line.row.value = (struct slice){"1", 1};
     line.row.until = (struct slice){"", 0};
-    line.row.error = line.row.skipped = NULL;
-    import_line_parse(&im->source, &line);
-    if (!line.accepted)
+    line.row.error = NULL;
+    if (!import_line_make_request(&im->source, &line))
         return NULL;
     if (im->fetch != NULL)
         im->fetch(im->arg, name, &line.request);
@@ -75,7 +74,8 @@ static void protect_note(struct importer *im, const struct import_line *line)
     struct plan_note *note;
 
     if (row->finding == FINDING_NONE || row->finding == FINDING_NO_KEY ||
-        row->finding == FINDING_NO_PHONE || row->finding == FINDING_EXPIRED)
+        row->finding == FINDING_NO_PHONE || row->finding == FINDING_TOTAL ||
+        row->finding == FINDING_EXPIRED)
         return;
     if (is_cut || row->finding == FINDING_MALFORMED || row->finding == FINDING_DAMAGED ||
         row->finding == FINDING_NOT_A_KEY) {
@@ -113,8 +113,8 @@ static bool plan_lines(struct importer *im)
                      row->finding == FINDING_LOOKALIKE
                          ? (struct slice){row->detail, strlen(row->detail)}
                          : row->of);
-        if (row->finding == FINDING_NOT_A_KEY && row->advice != NULL)
-            im->findings.kind[FINDING_NOT_A_KEY].advice = row->advice;
+        if (row->advice != NULL)
+            im->findings.kind[row->finding].advice = row->advice;
         if (line.accepted && !add_accepted(im, &line))
             return false;
         if (!line.accepted && im->options.replace)

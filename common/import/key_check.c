@@ -232,13 +232,15 @@ static bool ask_keys(const struct key_check *check, const struct notes_file *fil
     return survey_offer(refusal, "key-column", &file->columns.other_numbers);
 }
 
-/* Sets the message of a question about a finding that most lines have, if there is one. */
+/* Sets the message of a question about a finding that most lines of a new list have. One line is enough
+ * if its key would be rewritten. */
 static bool is_usual(const struct key_check *check, const struct findings *findings,
                      enum finding_kind kind, struct import_refusal *refusal)
 {
     const struct finding *finding = &findings->kind[kind];
 
-    if (2 * finding->count <= check->lines || 2 * check->stored > check->lines)
+    if (finding->count < (kind == FINDING_PHONE_OR_CODE ? 1 : check->lines / 2 + 1) ||
+        2 * check->stored > check->lines)
         return false;
     import_refuse(refusal, "line %u: %s is %s (%zu of %zu lines)",
                   finding->example[0].line, finding->example[0].text,
@@ -264,6 +266,7 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
 {
     const struct import_options *options = file->options;
     const enum key_kind kind = key_check_kind(check);
+    char text[COLUMN_LIST_TEXT_SIZE];
 
     if (kind != KEY_KIND_EXPECTED && !is_declared(file, kind)) {
         if (2 * check->stored <= check->lines && !list_has_such_keys(plan, options, kind))
@@ -278,8 +281,18 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
     }
     if (options->key == NULL && is_usual(check, findings, FINDING_OVERRIDES, refusal)) {
         (void)survey_offer(refusal, "key-column", &file->columns.other_numbers);
-        return survey_offer(refusal, "key-column", &file->columns.key);
+        return import_offer(refusal, "key-column",
+                            column_list_format(&file->columns.key, text));
     }
+    if (is_usual(check, findings, FINDING_PHONE_OR_CODE, refusal)) {
+        import_offer(refusal, "prepend", "none");
+        return import_offer(refusal, "keys", "phone");
+    }
+    /* The answer suits only a list that consists of whole phone numbers. */
+    if (check->count[KEY_KIND_EXPECTED] == check->lines &&
+        findings->kind[FINDING_NORMALIZED].count == check->lines &&
+        is_usual(check, findings, FINDING_NORMALIZED, refusal))
+        return import_offer(refusal, "keys", "phone");
     if (!import_confirms_keys(options) &&
         is_usual(check, findings,
                  import_is_of_labels(options) ? FINDING_TEXT : FINDING_RANGE, refusal))

@@ -202,6 +202,17 @@ static bool is_mangled_prefix(const struct notes_file *r, struct slice key)
            slice_equals(slice_from(key, slice_span(key, SLICE_DIGITS)), ".0");
 }
 
+/* Returns true if the separator that has made the row too long may be within or before a column in
+ * use, as in "Doe, John" or "1,5". */
+static bool is_ambiguous(const struct columns *columns, const struct csv_row *cells)
+{
+    return columns->last + 1 >= columns->width ||
+           cells->first_doubtful <= columns->last ||
+           (columns->numbers && !key_shape_is_number(cells->cell[columns->key.at[0]])) ||
+           (key_shape_is_number(cells->cell[columns->last]) &&
+            key_shape_is_number(cells->cell[columns->last + 1]));
+}
+
 static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
 {
     const struct columns *columns = &r->columns;
@@ -223,7 +234,7 @@ static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
         row->of = csv_cell(cells, columns->key.at[0]);
         row->value = csv_cell(cells, columns->value.at[0]);
         row->until = csv_cell(cells, columns->until);
-        if (cells->used > columns->width)
+        if (cells->used > columns->width && is_ambiguous(columns, cells))
             row->error =
                 "too many columns: put a value that contains the separator in quotes";
         list_row_join_lines(r, row);
@@ -400,8 +411,10 @@ bool notes_file_next(struct notes_file *r, struct notes_file_row *row)
         }
         if (row->skipped == NULL)
             validate_row(r, row);
-        if (row->error != NULL && row->finding == FINDING_NONE)
+        if (row->error != NULL && row->finding == FINDING_NONE) {
             row->finding = FINDING_MALFORMED;
+            row->advice = row->error;
+        }
         list_row_complete_key(r, row);
         return true;
     }

@@ -47,8 +47,9 @@ struct notes_file_row {
     const char *skipped; /* what the row is, if it is neither a note nor an error */
     enum finding_kind finding;
     enum key_cell_numbers numbers; /* in the key of a list */
-    const char *advice;   /* how to split `of`, if it still holds several keys; or NULL */
-    bool is_unsplit;      /* a limit has left several keys together in `of` */
+    const char
+        *advice;     /* a static text that replaces the finding's own advice, or NULL */
+    bool is_unsplit; /* a limit has left several keys together in `of` */
     bool is_invalid_text; /* a cell that would be stored is not UTF-8 */
     const char *detail;   /* what the finding shows in place of the key, or NULL */
     struct csv_row cells;

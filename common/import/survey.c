@@ -152,6 +152,7 @@ static void sample_cell(const struct survey *s, struct survey_column *column,
     const bool has_space = slice_has_any(cell, " ");
 
     column->sample.count++;
+    column->varies |= !slice_equals(cell, column->example);
     column->sample.numbers += is_whole || is_number(s, cell);
     column->sample.whole += is_whole;
     column->sample.names += (cell.at[0] < 'a' || cell.at[0] > 'z' || has_space) &&
@@ -403,28 +404,43 @@ bool survey_resolve(const struct survey *s, const char *option, const char *text
     return true;
 }
 
+/* A question shows the cells of the columns that it offers. It leaves out the passwords of a wider
+ * table, and a column that cannot have the keys because all its cells are equal. */
+static bool may_be_answer(const struct survey *s, const char *option, size_t i)
+{
+    return (s->column[i].title != TITLE_SECRET || s->filled <= 2) &&
+           (s->column[i].varies || s->column[i].filled < 3 ||
+            strcmp(option, "key-column") != 0);
+}
+
 bool survey_offer(struct import_refusal *refusal, const char *option,
                   const struct column_list *columns)
 {
     char text[COLUMN_LIST_TEXT_SIZE];
 
     for (size_t i = 0; i < columns->count; i++)
-        import_offer(
-            refusal, option,
-            column_list_format(&(struct column_list){1, {columns->at[i]}}, text));
+        if (may_be_answer(refusal->table, option, columns->at[i]))
+            import_offer(
+                refusal, option,
+                column_list_format(&(struct column_list){1, {columns->at[i]}}, text));
     return false;
 }
 
 bool survey_ask(struct import_refusal *refusal, const char *option, const char *what,
                 const struct column_list *columns)
 {
-    if (columns->count == 1)
-        import_refuse(refusal, "column %zu may have %s", columns->at[0] + 1, what);
-    else
-        import_refuse(refusal, "the %s may be in column %zu or in column %zu%s", what,
-                      columns->at[0] + 1, columns->at[1] + 1,
-                      columns->count > 2 ? ", among others" : "");
-    return survey_offer(refusal, option, columns);
+    const size_t first = refusal->answers.count;
+    const struct import_choice *at = &refusal->answers.at[first];
+    size_t count;
+
+    (void)survey_offer(refusal, option, columns);
+    count = refusal->answers.count - first;
+    if (count == 0)
+        return import_refuse(refusal, "no column seems to have the %s", what);
+    if (count == 1)
+        return import_refuse(refusal, "column %s may have %s", at[0].value, what);
+    return import_refuse(refusal, "the %s may be in column %s or in column %s%s", what,
+                         at[0].value, at[1].value, count > 2 ? ", among others" : "");
 }
 
 /* ---- header ---- */
@@ -500,6 +516,17 @@ static bool has_dates(const struct survey_column *column)
     return 2 * dates > column->filled;
 }
 
+/* A cell with digits may be an odd key. Above whole numbers, it has too few for one, as in "e164". */
+static bool may_be_title(const struct csv_row *row, size_t i,
+                         const struct survey_column *column)
+{
+    size_t digits = 0;
+
+    for (size_t at = 0; at < row->cell[i].len; at++)
+        digits += is_digit(row->cell[i].at[at]);
+    return digits == 0 || is_heading(row) || (digits <= 4 && column->sample.whole > 0);
+}
+
 /* Returns 0 if the row is no header, 1 if it is only words above digits, and otherwise 1 more than
  * its known titles. The row has no number, and `above` rows precede it. */
 static size_t weigh_header(const struct survey *s, const struct csv_row *row,
@@ -518,7 +545,7 @@ static size_t weigh_header(const struct survey *s, const struct csv_row *row,
             continue;
         known += column_titles_classify(row->cell[i]) != TITLE_UNKNOWN;
         above_numbers |=
-            column->sample.numbers > 0 &&
+            column->sample.numbers > 0 && may_be_title(row, i, column) &&
             (size_t)2 * column->sample.numbers + above + 1 >= column->sample.count;
         above_numbers |= has_dates(column) && !slice_has_any(row->cell[i], SLICE_DIGITS);
         above_digits |= column->with_digit > 0 &&
@@ -526,10 +553,13 @@ static size_t weigh_header(const struct survey *s, const struct csv_row *row,
     }
     if (named > 0 || survey_is_export(row))
         return 1 + known + (named + 1) * CSV_COLUMNS_MAX;
-    if (known > 0 && (above_numbers || (is_widest && known == row->filled)))
+    if (known > 0 &&
+        (above_numbers || (s->rows == 1 && !slice_has_any(row->raw, SLICE_DIGITS)) ||
+         (is_widest && known == row->filled)))
         return 1 + known;
+    /* A staff list may start with a named phone, as in "Lobby,Room 1". */
     if (slice_has_any(row->raw, SLICE_DIGITS))
-        return is_heading(row) && above_numbers;
+        return above_numbers && (!import_is_of_labels(o) || is_heading(row));
     return above_digits || above_numbers;
 }
 

@@ -28,6 +28,7 @@ struct survey_column {
     size_t filled, with_digit, numbers, phones, paths, comments;
     size_t dates[DATE_ORDERS]; /* cells that start with a date */
     size_t unreadable_dates;   /* counted only up to the first future date */
+    bool varies;               /* the first cells differ */
     bool has_future_date;      /* or mostly dates that cannot be read */
     /* Counts of the first cells, which are examined more closely. */
     struct {

@@ -104,3 +104,41 @@ void key_prefix_spellings(const struct msg_request *request, struct key_spelling
     key_forms_for_prefixes(request, voter_parse_number, s);
     key_legacy_add_for_prefixes(request, s);
 }
+
+/* Returns true if a call with the key `text` also looks for the request's key as it is given. */
+static bool finds_as_given(const struct msg_request *request, struct msg_text text)
+{
+    struct msg_request call = *request;
+    struct key_spellings s;
+
+    call.of = text;
+    call.key_form = KEY_FROM_CALL;
+    key_spellings(&call, &s);
+    for (size_t i = 0; i < s.count; i++)
+        if (s.key[i].len == request->of.len &&
+            memcmp(s.key[i].bytes, request->of.bytes, request->of.len) == 0)
+            return true;
+    return false;
+}
+
+enum key_fate key_fate_of(const struct msg_request *request)
+{
+    const struct msg_text given = request->of;
+    char international[1 + OF_MAX_BYTES] = "+";
+    const struct key_spelling *fresh;
+    struct key_spellings s;
+
+    if (given.len == 0 || given.bytes[0] == '+' || given.bytes[given.len - 1] == '*')
+        return KEY_UNCHANGED;
+    key_spellings(request, &s);
+    fresh = &s.key[s.fresh];
+    if (fresh->len == given.len && memcmp(fresh->bytes, given.bytes, given.len) == 0)
+        return KEY_UNCHANGED;
+    if (!key_forms_is_digits(&given) || !finds_as_given(request, given))
+        return KEY_NORMALIZED;
+    memcpy(international + 1, fresh->bytes, fresh->len);
+    return finds_as_given(request,
+                          (struct msg_text){international, (uint8_t)(1 + fresh->len)})
+               ? KEY_KEEPABLE
+               : KEY_KEEPABLE_AS_DIGITS;
+}

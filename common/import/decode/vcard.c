@@ -11,7 +11,8 @@
 
 struct reader {
     struct lines lines;
-    bool is_2_1; /* the last VERSION was 2.1 */
+    bool is_2_1;  /* the last VERSION was 2.1 */
+    bool is_utf8; /* all names are valid UTF-8, whatever their CHARSET */
     struct slice encoding;
 };
 
@@ -142,14 +143,16 @@ static void unfold(const struct property *p, struct value *out)
     }
 }
 
-/* Converts `raw` to UTF-8, or leaves it invalid. Text that is valid UTF-8 has been converted since
- * its CHARSET was written. Some programs label any text as UTF-8. */
+/* Converts `raw` to UTF-8, or leaves it invalid. A file that is all UTF-8 has been converted since its
+ * CHARSET was written, unless the user names the same one. Some programs label any text as UTF-8. */
 static void convert(const struct reader *r, struct slice charset, struct value *raw)
 {
     struct text_buffer utf8 = {.max = (size_t)UTF8_BYTES_MAX * TEXT_BUFFER_CELL_MAX};
 
     raw->text[raw->len] = '\0';
-    if (utf8_valid(raw->text))
+    if (slice_equals(charset, "utf-8")
+            ? utf8_valid(raw->text)
+            : r->is_utf8 && !slice_equals(charset, r->encoding.at))
         return;
     if (!encoding_is_known(charset) || slice_equals(charset, "utf-8"))
         charset = r->encoding;
@@ -288,6 +291,23 @@ static struct slice phone_number(const struct reader *r, const struct property *
     return number;
 }
 
+/* Short names in other encodings are often valid UTF-8 by chance, so only the whole file can tell. */
+static bool has_only_utf8(struct lines lines)
+{
+    const struct reader as_utf8 = {.is_utf8 = true,
+                                   .encoding = {"utf-8", strlen("utf-8")}};
+    struct reader r = {.lines = lines};
+    struct property p;
+    struct value raw;
+
+    while (read_property(&r, &p))
+        if ((slice_equals(p.name, "FN") || slice_equals(p.name, "N") ||
+             slice_equals(p.name, "ORG")) &&
+            !utf8_valid(decode(&as_utf8, &p, &raw).at) && raw.len < TEXT_BUFFER_CELL_MAX)
+            return false;
+    return true;
+}
+
 bool vcard_is_file(struct slice text)
 {
     if (slice_starts_with(text, "\xef\xbb\xbf"))
@@ -306,6 +326,7 @@ const char *vcard_to_csv(struct slice text, struct slice encoding,
     size_t line = 1;
     bool is_agent;
 
+    r.is_utf8 = has_only_utf8(r.lines);
     text_buffer_add(csv, header, strlen(header));
     while (read_own_property(&r, &p, &is_agent)) {
         struct reader ahead = r;

@@ -34,9 +34,9 @@ export function columnLabel(plan, number) {
 /** @param {Plan} plan @param {(option: string, value: string) => void} choose */
 function answerButtons(plan, choose) {
     const choices = plan.refusal ? plan.refusal.choices : [];
-    const isMixed = choices.some(({option}) => option !== choices[0].option);
+    const isMixed = choices.some(({option}) => option !== choices[0].option && option !== "extra-keys");
     /** @param {string} option @param {string} value */
-    const label = (option, value) => option.endsWith("-column")
+    const label = (option, value) => option === "extra-keys" ? "All of them" : option.endsWith("-column")
         ? (isMixed ? inListTerms("The keys are in column ") : "") +
             value.split(",").map(number => columnLabel(plan, number)).join(" and ")
         : option === "encoding" ? $(`[value="${value}"]`, field(option)).textContent : inListTerms(ANSWERS[value] || value);

@@ -143,20 +143,36 @@ static void print_first_rows(const struct survey *table)
     }
 }
 
-static void print_columns(const struct survey *table)
+static bool is_column_option(const char *option)
 {
-    size_t count = CSV_COLUMNS_MAX;
+    return strstr(option, "-column") != NULL || strcmp(option, "extra-keys") == 0;
+}
 
-    while (count > table->header.used && table->column[count - 1].filled == 0)
-        count--;
-    for (size_t i = 0; i < count && count > 1; i++) {
+/* Prints only the columns that the answers name, because others may hold secrets. Returns their number. */
+static size_t print_columns(const struct survey *table,
+                            const struct import_choices *answers)
+{
+    bool is_named[CSV_COLUMNS_MAX + 1] = {
+        false}; /* by the column's number; 0 is "none" */
+    size_t count = 0;
+
+    for (const struct import_choice *a = answers->at; a < answers->at + answers->count;
+         a++)
+        for (const char *at = a->value; is_column_option(a->option) && at != NULL;
+             at = strchr(at + 1, ','))
+            is_named[strtoul(at + (*at == ','), NULL, 10)] = true;
+    for (size_t i = 0; i < CSV_COLUMNS_MAX; i++) {
         const struct slice title = csv_cell(&table->header, i);
 
+        if (!is_named[i + 1])
+            continue;
+        count++;
         ctl_complain("column %zu%s%.64s%s: %s", i + 1, title.len > 0 ? " (" : "",
                      title.at, title.len > 0 ? ")" : "",
                      table->column[i].filled > 0 ? survey_example(table, i, true)
                                                  : "(empty)");
     }
+    return count;
 }
 
 static void append_word(char *command, size_t size, const char *before, const char *word)
@@ -184,6 +200,8 @@ static void print_command(const struct ctl_cmdline *typed,
     append_word(command, sizeof command, " --", answer->option);
     if (strcmp(answer->value, "true") != 0)
         append_word(command, sizeof command, " ", answer->value);
+    if (strcmp(answer->option, "extra-keys") == 0)
+        fputs("To store the numbers of all these columns:\n", stderr);
     fprintf(stderr, "    %s\n", command);
 }
 
@@ -196,11 +214,10 @@ void read_file_complain(const struct ctl *ctl, const char *prefix,
         ctl_complain("%s: %s", prefix, refusal->message);
         return;
     }
-    if (refusal->table != NULL)
-        print_first_rows(refusal->table);
     if (refusal->table != NULL &&
-        strstr(answers->at[answers->count - 1].option, "-column") != NULL)
-        print_columns(refusal->table);
+        (print_columns(refusal->table, answers) >= refusal->table->filled ||
+         refusal->table->filled <= 2))
+        print_first_rows(refusal->table);
     ctl_complain("%s: %s. %s:", prefix, refusal->message,
                  answers->count > 1 ? "Choose a command" : "If this is intended, run");
     for (size_t i = 0; i < answers->count; i++)

@@ -105,7 +105,7 @@ Test(importer, ordinary_files_get_no_question)
     expect("id,did,destination\n1,2125550101,201\n", "12125550101=201");
     expect("Extension,Target\n201,2125550101\n", "201=2125550101");
     expect("key,value\nnight,on\n", "night=on");
-    expect("Phone,Name,Fax\n2125550101,Anna,2125550102\n", "12125550101=Anna");
+    expect("Phone,Target\n2125550101,2125550102\n", "12125550101=2125550102");
 }
 
 Test(importer, a_choice_between_columns_is_a_question)
@@ -126,7 +126,7 @@ Test(importer, stored_notes_settle_a_choice_and_question_one_that_contradicts_th
     expect("Anna,2125550101\n", "12125550101=Anna");
     expect("2125550101,x,old\n", "12125550101=old");
     expect("Phone,Name,Team\n2125550101,Anna,old\n", "?value-column");
-    expect("Phone,Name,Fax\n2125550102,Anna,2125550101\n", "?key-column");
+    expect("Phone,Name,Fax\n2125550102,Anna,2125550101\n", "12125550101=Anna");
 }
 
 Test(importer, new_keys_that_are_not_whole_numbers_are_a_question)
@@ -195,7 +195,7 @@ Test(importer, a_word_among_phone_numbers_is_left_out_unless_it_is_stored_or_con
     stored[0] = "anonymous";
     expect(GOOD "anonymous,c\n", GOOD_NOTES "anonymous=c");
     options.keys = "as-is";
-    expect(GOOD "default,c\n", GOOD_NOTES "default=c");
+    expect(GOOD "default,c\n", "2125550101=a 2125550102=b default=c");
 }
 
 Test(importer, a_new_phone_number_causes_a_warning_if_no_country_is_set)
@@ -244,11 +244,59 @@ Test(importer, a_column_shows_the_order_of_day_and_month)
            "1=1 @1814400000 2=1 @1814313660");
     expect("key,until\n1,01/07/2027\n2,30/06/2027 1:00 pm\n",
            "1=1 @1814400000 2=1 @1814360400");
-    expect("key,until\n1,7/1/2027\n2,2027-06-30\n", "2=1 @1814313600 !bad_expiry");
+    expect("key,until\n1,7/1/2027\n2,2027-06-30\n", "?date-order");
     expect("key,until\n1,6/30/2027\n2,30/6/2027\n", "?date-order");
     expect("key,until\n1,7/1/2027\n", "?date-order");
     cr_assert_null(import_option_set(&options, "date-order", "mdy"));
     expect("key,until\n1,7/1/2027\n", "1=1 @1814400000");
+}
+
+Test(importer, whole_numbers_compete_with_a_title_for_the_keys)
+{
+    static const char book[] = "Name,Home,Mobile\nAnna,2125550101,2125550102\n";
+
+    expect(book, "?key-column");
+    options.extra_keys = "2";
+    expect(book, "12125550102=Anna 12125550101=Anna");
+}
+
+Test(importer, keys_as_is_keep_their_digits_or_cause_a_question)
+{
+    options.keys = "as-is";
+    expect("7300412986,b\n", "7300412986=b");
+    expect("Phone,Name\n5100200300,a\n", "15100200300=a");
+    /* These digits are also a number in Peru, so a call from +15100200300 would not find them. */
+    expect("5100200300,a\n7300412986,b\n", "?prepend");
+    options.prepend = "none";
+    expect("5100200300,a\n7300412986,b\n", "5100200300=a 7300412986=b");
+    expect("730-041-2986,a\n", "?keys");
+    expect("730-041-2986,a\nA-7,b\n", "17300412986=a A-7=b !normalized");
+    stored[0] = "15100200300";
+    expect("5100200300,a\n", "15100200300=a");
+    options.over_http = true;
+    expect("7300412986,b\n", "?keys");
+}
+
+Test(importer, titles_and_totals_do_not_silently_become_notes)
+{
+    expect("e164,pattern\n" GOOD, "12125550101=a 12125550102=b");
+    options.keys = "as-is";
+    expect("konto,umsatz_2026\n4711,a\n", "4711=a");
+    expect("A-7,new\nB-8,new\nTotal,2\n", "A-7=new B-8=new !total");
+    expect("Code,Status\n", "?");
+    expect("Gutschein,Stand\n", "Gutschein=Stand !titles");
+}
+
+Test(importer, surplus_cells_cost_a_row_only_if_a_column_in_use_is_ambiguous)
+{
+    expect("Phone,Name,Notes\n2125550101,a,x,y\n2125550102,b,x, y\n",
+           "12125550101=a 12125550102=b");
+    expect("Phone,Name,Notes\n" GOOD "2125550103,Doe, John,x\n", GOOD_NOTES "!malformed");
+    expect("Phone,Value,Notes\n" GOOD "2125550103,1,5,x\n", GOOD_NOTES "!malformed");
+    expect("Phone,Name\n" GOOD "2125550103,Doe,John\n", GOOD_NOTES "!malformed");
+    options.value = "none";
+    expect("Team,Phone,Notes\nx,2125550101,\nx,2125550102,\nx,y,2125550103,z\n",
+           "12125550101=1 12125550102=1 !malformed");
 }
 
 Test(importer, two_numbers_are_never_run_together_silently)
