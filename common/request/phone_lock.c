@@ -25,14 +25,15 @@ struct msg_request phone_lock_read(struct msg_text phone, unsigned country)
                                 .for_ms = LOCK_MS};
 }
 
-struct msg_request phone_lock_set(struct msg_text phone, unsigned country)
+struct msg_request phone_lock_set(struct msg_text phone, unsigned country,
+                                  enum lock_bound bound)
 {
     struct msg_request request = phone_lock_read(phone, country);
 
     request.verb = VERB_COUNT;
-    request.amount = 1;
+    request.amount = bound;
     request.max_kind = MAX_HARD;
-    request.max = 1;
+    request.max = bound;
     return request;
 }
 
@@ -50,7 +51,8 @@ bool phone_lock_is_request(const struct msg_request *request)
 uint64_t phone_lock_since_ms(struct msg_text phone, struct msg_text period,
                              int64_t amount, uint64_t ends_ms)
 {
-    if (amount <= 0 || !phone_lock_applies(phone) || !equals(period, PHONE_LOCK_PERIOD))
+    if (amount < (phone_lock_applies(phone) ? LOCK_BY_CALLS : LOCK_BY_MINUTES) ||
+        phone.len == 0 || !equals(period, PHONE_LOCK_PERIOD))
         return 0;
     return ends_ms > LOCK_MS ? ends_ms - LOCK_MS : 1;
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "common/request/phone_lock.h"
 #include "common/rules/quota_names.h"
 #include "replica/engine/core/entry_authors.h"
@@ -32,6 +33,29 @@ bool phone_may_be_ringing(const struct phone_store *store,
     return dialed_ms != 0 &&
            (facts->refusals == 0 || facts->refusal[0].time_ms < dialed_ms) &&
            !core_quota_changed_after(store->core, &minutes, &dialed);
+}
+
+void phone_count_ringing(const struct core *core, struct msg_request *write)
+{
+    static const char digits[] = "0123456789";
+    const struct phone_store store = {core, write->of, write->country};
+    const struct slice change = {write->text.bytes, write->text.len};
+    char key[OF_MAX_BYTES];
+    const struct msg_request minutes = get_of(&store, MINUTES_QUOTA),
+                             dialed = phone_note_recall(PHONE_NOTE_DIALED, write->of,
+                                                        write->country, key);
+    uint64_t calls = phone_note_number(phone_store_note(&store, PHONE_NOTE_DIALED), "");
+
+    /* An answered call stays in the number, so its count makes the number start again. */
+    if (calls > 0 && core_quota_changed_after(core, &minutes, &dialed))
+        calls = 0;
+    /* After nine calls, the number is unknown, and only expires. */
+    if (slice_equals(change, RINGING_ENDS))
+        calls -= calls > 0 && calls < 9;
+    else
+        calls += calls == 0 || slice_equals(change, RINGING_BEGINS);
+    write->text = (struct msg_text){digits + min_u64(calls, 9), calls > 0};
+    write->for_ms *= calls > 0;
 }
 
 bool phone_stay_is_empty(const struct phone_store *store, const struct stay_note *note)

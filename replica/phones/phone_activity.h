@@ -4,10 +4,14 @@
 #define REPLICA_PHONES_PHONE_ACTIVITY_H
 #include "replica/phones/phone_facts.h"
 
-/* Returns true if the rules have just allowed a call that has been neither counted nor refused
- * since. Asterisk does not report an unanswered call, so that lasts for PHONE_RINGING_MS. */
+/* Returns true if the rules have just allowed a call that has not ended, and the phone has had no
+ * count or refusal since. If Asterisk does not report the end, that lasts for PHONE_RINGING_MS. */
 bool phone_may_be_ringing(const struct phone_store *store,
                           const struct phone_facts *facts);
+
+/* Replaces the change in a worker's write of PHONE_NOTE_DIALED with the resulting number of calls,
+ * which is a static text. */
+void phone_count_ringing(const struct core *core, struct msg_request *write);
 
 /* Returns true if the phone has no total, and none has changed since the check-out in `note`. */
 bool phone_stay_is_empty(const struct phone_store *store, const struct stay_note *note);

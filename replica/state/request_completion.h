@@ -13,6 +13,7 @@ struct completion {
     void (*complete)(struct completion *completion, const struct msg_response *response);
     uint8_t verb; /* the request's verb, which the response does not repeat */
     const struct author *author; /* NULL if there is none */
+    bool changes_locks;          /* see locks_may_change() */
 };
 
 /* Returns the completion id to pass to node_count(). *completion must stay valid until

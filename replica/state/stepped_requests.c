@@ -9,6 +9,7 @@
 #include "common/request/key.h"
 #include "common/request/refusal.h"
 #include "replica/output/json_text.h"
+#include "replica/phones/locks.h"
 #include "replica/state/request_completion.h"
 
 enum {
@@ -113,6 +114,7 @@ static void accept_write(void *arg, const struct msg_request *write, unsigned wa
     if (r->write == NULL)
         return;
     r->completion.verb = write->verb;
+    r->completion.changes_locks = locks_may_change(write);
     if (id_is_zero(&r->author.operation))
         r->author.operation = r->operation;
     randombytes_buf(&r->write->correlation_id, sizeof r->write->correlation_id);

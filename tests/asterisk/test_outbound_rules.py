@@ -25,7 +25,7 @@ CASES = (
      [("104", HOME, OK), ("104", ABROAD, OK), ("104", ABROAD, LOCKED), ("104", HOME, LOCKED), ("104", "112", OK),
       ("104", f"*102*{HOME}", SILENT), ("101", f"*104*{HOME}", SILENT), ("101", f"*102*{HOME}", OK)]),
     ({"FRAUD_CAP": "ten an hour|"}, [("104", HOME, LOCKED), ("101", ABROAD, OK)]),
-    ({"FRAUD_CAP": '""'}, [("104", HOME, OK)]),
+    ({"FRAUD_CAP": '""'}, [("104", HOME, LOCKED)]),
     ({"FREE_ROUTES": "{national}", "PREPAID": "105", "MONTHLY_CALLS": "0", "MONTHLY_MINUTES": "0", "BARRED": "barred",
       "FRAUD_CAP": "1,for=1h"},
      [("105", HOME, OK), ("105", ABROAD, NO_MINUTES), ("105", PREMIUM, LISTED), ("105", HOME, LOCKED)]),

@@ -52,20 +52,18 @@ class Settings(FrontDesk):
         user = pwd.getpwuid(os.geteuid()).pw_name
         self.assertEqual(self.changes(), [("lock", user), ("unlock", user)])
 
-    def test_metered_calls_get_a_guard_that_ignores_a_dormant_fraud_lock(self):
+    def test_every_rule_enforces_a_fraud_lock_but_only_a_meter_or_a_fraud_cap_starts_a_guard(self):
+        lock(self.server, "209")
         for settings, locks in (({"FRAUD_CAP": "9,for=1h"}, "201&202"), ({"MONTHLY_CALLS": "9"}, None),
                                 ({"PREPAID": "201", "FREE_ROUTES": "local"}, None),
-                                ({"MONTHLY_MINUTES": "unlimited"}, "~manual=201&202")):
+                                ({"MONTHLY_MINUTES": "unlimited"}, "201&202")):
             ruling = check(self.server, "phone=201", "others=202", "route=local", **settings)
             self.assertEqual(ruling.get("_TALLY_LOCK"), locks)
+            self.assertEqual(check(self.server, "phone=209", **settings), {"TALLY_RULING": "locked"})
         wait_for_terms(self.server, "201", minutes="unlimited")
         self.assertEqual(self.phone("201")["summary"], "Unlimited minutes, 0 used")
-        for phone, warning in ("201", "not in force"), ("209", "not known yet"):
-            done = self.server.ctl("count", "toll-fraud", "--of", phone, "--for", "3650d", "--max", "1")
-            self.assertRegex(done.stderr, f"{warning}.*TALLY_FRAUD_CAP")
-        self.assertRegex(self.server.ctl("locks").stderr, r"^.*201: .*not in force.*\n$")
-        self.assertGreater(allowed(self.server, "lock=,manual=201"), 0)
-        self.assertEqual(allowed(self.server, "manual=201,lock=201"), 0)
+        self.assertEqual(self.server.ctl("locks").stderr, "")
+        self.assertEqual([allowed(self.server, each) for each in ("lock=209", "lock=,manual=209")], [0, 0])
 
     def test_an_unlock_lifts_only_the_lock_that_was_shown_and_permitted(self):
         path = "phone/lock?phone=201"

@@ -95,12 +95,8 @@ class Terms(ServerTest):
         self.server.ctl(*re.search("`tallyctl (forget TALLY_terms .*?)`", page)[1].split())
         self.assert_verdict("ok", "89 minutes left", "minutes")
 
-    def test_a_lock_that_is_not_in_force_says_so(self):
-        def is_reported():
-            self.dial("allowed", BARRED="barred")
-            return "but TALLY_FRAUD_CAP was empty" in describe(self.server, "204")["summary"]
-
+    def test_a_lock_is_in_force_under_any_rule(self):
+        self.dial("allowed", BARRED="barred")
         lock(self.server, "204")
-        eventually(is_reported, 20, "a call is later than the lock")
-        self.dial("locked", FRAUD_CAP="9,for=1h")
+        self.dial("locked", BARRED="barred")
         self.assert_verdict("locked", r"^Locked since \d\d:\d\d for toll fraud$", None)
