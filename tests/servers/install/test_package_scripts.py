@@ -117,15 +117,17 @@ class Configure(ServerTest):
         write(self.conf, self.shipped)
         write(self.template, shipped("asterisk/extensions_tally.conf"))
         write(f"{self.folder}/share/tally.conf", self.shipped)
+        write(f"{self.folder}/share/calling_codes.txt", shipped("asterisk/calling_codes.txt"))
         write(f"{self.folder}/share/ports.sh", """
             has_freepbx() { [ -n "$FREEPBX" ]; }
             listening() { echo "$TAKEN" | grep -qw "$1"; }
             program_on() { echo node; }""")
 
-    def configure(self, *args, taken="", freepbx=""):
+    def configure(self, *args, taken="", freepbx="", asterisk="exit 1", tallyctl="exit 1"):
         """Returns the listen addresses in tally.conf and the URLs in the include file."""
         self.output = run_script(self.folder, shipped("configure.sh"), *args, TAKEN=taken, FREEPBX=freepbx,
-                                 programs={"dirname": f"echo {self.folder}/share"})
+                                 programs={"dirname": f"echo {self.folder}/share", "asterisk": asterisk,
+                                           "tallyctl": tallyctl, "hostname": "echo 192.0.2.1"})
         found = run("sed", "-n", r"s/^\(listen = \|TALLY=\)//p", self.conf, self.include, check=False)
         return found.stdout.splitlines()
 
@@ -142,6 +144,71 @@ class Configure(ServerTest):
         self.configure()
         self.assertIn("\nkeep-time = 70d\n", run("cat", self.conf).stdout)
 
+    def add_process(self, pid, uid, program, name, network=1):
+        process = f"{self.folder}/proc/{pid}"
+        write(f"{process}/status", f"Uid:\t0\t{uid}\t0\t{uid}\n")
+        write(f"{process}/cmdline", f"{name}\0-f\0")
+        os.mkdir(f"{process}/ns")
+        os.symlink(f"net:[{network}]", f"{process}/ns/net")
+        os.symlink(f"/usr/sbin/{program}", f"{process}/exe")
+
+    def setting(self, name):
+        return re.findall(rf"(?m)^{name} = (\S+)", run("cat", self.conf).stdout)
+
+    def upgrade(self, listen, url, console=True):
+        """Upgrades a node without allow-user, whose Asterisk calls `url`. Returns the admitted users."""
+        write(f"{self.folder}/var/lib/tally/node.key")
+        write(self.conf, f"[node]\nstate = own\n[fastagi]\nlisten = {listen}\n")
+        write(self.include, f"TALLY={f'agi://{listen}' if console else url}\n")
+        self.configure(asterisk=f"echo '   TALLY={url}'" if console else "exit 1")
+        return self.setting("allow-user")
+
+    def start_asterisk(self):
+        self.add_process("self", 0, "sh", "sh")
+        self.add_process(11, 4101, "asterisk", "asterisk")
+
+    def test_an_upgrade_admits_an_asterisk_that_calls_the_node_directly_once(self):
+        self.start_asterisk()
+        for case in (("127.0.0.1:4573", "agi://localhost"), ("0.0.0.0:5000", "agi://192.0.2.1:5000/"),
+                     ("[::]:4573", "agi://[::1]"), ("127.0.0.1:4573", "agi://127.0.0.1:4573", False)):
+            run("rm", "-f", f"{self.folder}/etc/tally/allow-user.written")
+            self.assertEqual(self.upgrade(*case), ["asterisk", "4101"], case)
+            self.assertIn("set allow-user = any", self.output)
+        self.assertEqual((self.upgrade(*case), "allow-user" in self.output), ([], False))
+
+    def test_an_upgrade_only_prints_the_line_unless_it_sees_that_asterisk_calls_the_node_directly(self):
+        def check(*case):
+            self.assertEqual(self.upgrade(*case), [], case)
+            self.assertIn("\n    allow-user = asterisk\n", self.output)
+        direct = "127.0.0.1:4573", "agi://127.0.0.1:4573"
+        check(*direct)
+        self.start_asterisk()
+        for url in "agi://127.0.0.1:4580", "agi://127.0.0.2:4573", "hagi://tally.example.com", "":
+            check("127.0.0.1:4573", url)
+            check("127.0.0.1:4573", url, False)
+        check("0.0.0.0:4573", "agi://192.0.2.2")
+        write(f"{self.folder}/proc/net/tcp", "0: 0100007F:9C40 0100007F:11DD 01 0:0 0:0 0 4102\n"
+                                             "1: 0100007F:11DD 0100007F:9C40 01 0:0 0:0 0 4103\n")
+        check(*direct)
+
+    def test_a_reinstallation_restores_a_deleted_configuration_unless_only_instances_run(self):
+        self.configure()
+        write(f"{self.folder}/var/lib/tally/node.key")
+        write(f"{self.folder}/usr/share/zoneinfo/zone.tab", "DE\t+5230+01322\tEurope/Berlin\n")
+        os.symlink("/usr/share/zoneinfo/Europe/Berlin", f"{self.folder}/etc/localtime")
+
+        def restored(**programs):
+            os.remove(self.conf)
+            self.configure(**programs)
+            return self.setting("allow-user") + self.setting("country")
+        self.assertEqual(restored(), ["asterisk", "49"])
+        write(f"{self.folder}/var/backups/tally/tally-2026-12-24.1/FORMAT", '{"made_ms":1,"country":41}\n')
+        self.assertEqual(restored(), ["asterisk", "41"])
+        self.assertEqual(restored(tallyctl="""echo '{"settings":{"country":43}}'"""), ["asterisk", "43"])
+        os.rename(self.conf, f"{self.folder}/etc/tally/east.conf")
+        self.configure()
+        self.assertEqual((os.path.exists(self.conf), "configure.sh --create" in self.output), (False, True))
+
     def test_a_first_installation_admits_a_stopped_asterisk_and_one_in_a_container_on_its_network(self):
         write(f"{self.folder}/etc/asterisk/asterisk.conf", "[options]\n;runuser = old\nrunuser = pbx ; The user.\n")
         write(f"{self.folder}/etc/default/asterisk", '#AST_USER="old"\nAST_USER="voip"\n')
@@ -150,17 +217,12 @@ class Configure(ServerTest):
                                                  (13, 4102, "asterisk", "rasterisk", 1),
                                                  (14, 4103, "asterisk", "asterisk", 2), (15, 4104, "sh", "asterisk", 1),
                                                  (16, 0, "asterisk", "asterisk", 1)):
-            process = f"{self.folder}/proc/{pid}"
-            write(f"{process}/status", f"Uid:\t0\t{uid}\t0\t{uid}\n")
-            write(f"{process}/cmdline", f"{name}\0-f\0")
-            os.mkdir(f"{process}/ns")
-            os.symlink(f"net:[{network}]", f"{process}/ns/net")
-            os.symlink(f"/usr/sbin/{program}", f"{process}/exe")
+            self.add_process(pid, uid, program, name, network)
         self.configure()
         self.assertCountEqual(re.findall(r"(?m)^allow-user = (.*)", run("cat", self.conf).stdout),
                               ["asterisk", "pbx", "voip", "4101"])
 
-    def test_the_package_creates_the_configuration_only_at_a_first_installation_and_purges_it(self):
+    def test_the_package_insists_on_a_configuration_only_at_a_first_installation_and_purges_it(self):
         write(f"{self.folder}/usr/share/tally/configure.sh", 'echo "$@"')
         os.chmod(f"{self.folder}/usr/share/tally/configure.sh", 0o755)
         self.assertEqual([run_script(self.folder, shipped("debian/tally.postinst"), "configure", installed)

@@ -72,8 +72,11 @@ class SetupCommand(ServerTest):
     def test_only_a_first_installation_guesses_the_country_and_limits_the_users(self):
         self.assertIn("guessed country = 421", self.install_in("Europe/Bratislava"))
         self.assertEqual(re.findall(r"(?m)^allow-user = (.*)", self.conf.read_text()), ["asterisk"])
-        self.install_in("Etc/UTC")
-        self.assertEqual(self.settings(), {})
+        for zone, code in ("US/Eastern", "1"), ("Asia/Calcutta", "91"), ("posix/Europe/Kiev", "380"):
+            self.assertIn(f"guessed country = {code} ", self.install_in(zone))
+        for zone in "Etc/UTC", "CET", "Iceland":
+            self.install_in(zone)
+            self.assertEqual(self.settings(), {})
         self.install_in("Europe/Berlin")
         self.conf.write_text(before := re.sub(r"(?m)^(country|allow-user) = .*", "", self.conf.read_text()))
         self.run_script("configure.sh")
