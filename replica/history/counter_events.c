@@ -6,6 +6,7 @@
 
 #include "common/base/minmax.h"
 #include "common/request/correction.h"
+#include "replica/engine/block/op_payload.h"
 #include "replica/engine/core/core.h"
 #include "replica/engine/core/televotes/voters.h"
 
@@ -146,7 +147,6 @@ static bool is_counter_marker(const struct op *op)
            memcmp(op->key, prefix, strlen(prefix)) == 0;
 }
 
-/* Counters have no receipts, so a positive correction with an unmarked id looks like a count. */
 static bool is_correction(const struct op *op)
 {
     return op->kind != OP_VOTE && correction_detect(&op->id, op->value, false);
@@ -155,11 +155,19 @@ static bool is_correction(const struct op *op)
 /* Returns false if the op is not an event by itself. */
 static bool describe(const struct op *op, struct event *event)
 {
+    struct denial denial;
+
     event->kind = op->kind == OP_CLOSE ? EVENT_VOTE : EVENT_COUNTER;
     event->amount = op_amount(op);
     event->number = (int64_t)((uint64_t)op->before + (uint64_t)event->amount);
     if (op_is_count(op) && op->epoch > 0)
         event->final = EVENT_FINAL_MISSING;
+    if (denial_read(op, &denial)) {
+        event->change = EVENT_WITHDRAW;
+        event->amount = -denial.amount;
+        event->counted_ms = denial.counted_ms;
+        return true;
+    }
     if (op->kind == OP_REPEATED) {
         event->reverses = true;
         event->change = is_correction(op) ? EVENT_CORRECT : EVENT_WITHDRAW;

@@ -26,6 +26,26 @@ enum err assignment_read(const struct id *stream, int64_t value, const char *tex
                : ERR_MALFORMED;
 }
 
+uint8_t denial_write(const struct denial *denial, char text[ASSIGNMENT_TEXT_MAX])
+{
+    /* A revision is never 0. */
+    return assignment_write(&(struct assignment){.until.number = UINT64_MAX,
+                                                 .revision = denial->counted_ms + 1,
+                                                 .amount = denial->amount},
+                            text);
+}
+
+bool denial_read(const struct op *op, struct denial *denial)
+{
+    struct assignment read;
+
+    if (op->kind != OP_UNNUMBERED ||
+        assignment_read(&op->id, op->value, op->text, op->text_len, &read) != ERR_OK)
+        return false;
+    *denial = (struct denial){read.revision - 1, read.amount};
+    return read.until.number == UINT64_MAX && read.amount > 0;
+}
+
 uint8_t first_number_write(const struct first_number *first,
                            char text[FIRST_NUMBER_TEXT_MAX])
 {

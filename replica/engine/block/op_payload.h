@@ -30,6 +30,17 @@ uint8_t assignment_write(const struct assignment *assignment,
 enum err assignment_read(const struct id *stream, int64_t value, const char *text,
                          uint8_t text_len, struct assignment *assignment);
 
+/* Records that the count with the op's id was denied, because its FINAL number was above its max.
+ * It is an OP_UNNUMBERED that covers no block, so a release that does not know it ignores it. */
+struct denial {
+    uint64_t counted_ms; /* the time of the count's block */
+    int64_t amount;
+};
+/* Encodes *denial as an op's text and returns the length. */
+uint8_t denial_write(const struct denial *denial, char text[ASSIGNMENT_TEXT_MAX]);
+/* Returns false if the op is no denial. */
+bool denial_read(const struct op *op, struct denial *denial);
+
 /* The payload of OP_REPEATED: the number that a request got on the node that counted it
  * first. */
 struct first_number {

@@ -71,6 +71,7 @@ void core_free(struct core *core)
     waits_clear(&core->held.waits);
     waits_clear(&core->held.denied);
     waits_clear(&core->numbered);
+    waits_clear(&core->lost_races);
     free(core);
 }
 

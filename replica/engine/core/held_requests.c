@@ -95,6 +95,7 @@ static uint64_t resubmission_due(const struct core *core)
 
 void core_gather_unasked(struct core *core, size_t room)
 {
+    core_gather_lost_races(core, room);
     resubmit_all(core, room);
     for (size_t i = 1; i < COMPONENT_END; i++) {
         const struct component *component = components[i];
@@ -107,7 +108,7 @@ void core_gather_unasked(struct core *core, size_t room)
 
 uint64_t core_gather_due(const struct core *core)
 {
-    uint64_t due = resubmission_due(core);
+    uint64_t due = core->lost_races.count > 0 ? core->now_ms : resubmission_due(core);
 
     for (size_t i = 1; i < COMPONENT_END; i++)
         if (components[i]->due != NULL)

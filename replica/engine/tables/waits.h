@@ -26,6 +26,7 @@ struct wait {
     int64_t number;  /* what will be said */
     int64_t max; /* above which nothing is said to be counted; 0 or less: any will do */
     struct own_position place; /* of the block that has to be durable */
+    uint64_t stamp_ms;         /* that block's wall-clock time, once it is durable */
     uint64_t due_ms;           /* when it is not waited for any longer */
     uint32_t
         number_ms; /* that it may wait for a FINAL number of etcd's, once it could be answered */

@@ -167,6 +167,27 @@ class Final(ServerTest):
         self.assertIn("late=provisional", node.ctl("count", "tickets", "--max", "5", check=False).stderr)
         self.assertEqual(node.ctl("count", "tickets", "--max", "5", "--late", "provisional").stdout, "2\n")
 
+    def test_a_report_leaves_out_a_count_that_has_lost_the_race_for_the_last_numbers(self):
+        nodes = self.start_cluster(ETCD)
+        for node in nodes:
+            node.ctl("count", "other")
+        for show in (f"seats-{number}" for number in range(30)):
+            with concurrent.futures.ThreadPoolExecutor(3) as pool:
+                calls = pool.map(lambda node, s=show: call(node, "count", [s, "by=2", "max=2"]), nodes)
+                statuses = sorted(each.variables["TALLY_STATUS"] for each in calls)
+            self.assertEqual(statuses, ["DENIED", "DENIED", "FINAL"])
+            if max(node.total(show) for node in nodes) > 2:
+                break
+        else:
+            self.fail("no two calls have raced")
+
+        def amounts(node, *command):
+            rows = node.ctl("--json", *command, check=False).stdout.splitlines()
+            return sum(json.loads(row)["amount"] for row in rows)
+        for node in nodes:
+            eventually(lambda n=node: amounts(n, "report", show) == 2 < amounts(n, "export", "--counter", show) ==
+                       n.total(show), 20, "the report has the granted count, and the export the total")
+
     def logged_finals(self, node, *args):
         """Returns {tag: FINAL number} from the node's log, read with this tallyctl command (default: log)."""
         lines = node.ctl("--json", *(args or ("log",))).stdout.splitlines()

@@ -84,8 +84,7 @@ static void begin(void *arg)
 static void print(void *arg, const struct event *event)
 {
     struct export_state *e = arg;
-    const bool changes_total =
-        event->change != EVENT_RETIRE && event->change != EVENT_SHOW;
+    const bool changes_total = count_record_changes_total(event);
 
     if (e->sums.dimensions > 0) {
         if (changes_total && !sums_add(&e->sums, event))

@@ -24,10 +24,23 @@ struct count_number count_record_number(const struct event *event)
     return (struct count_number){event->number, local_status(event)};
 }
 
+static bool is_denial(const struct event *event)
+{
+    return event->change == EVENT_WITHDRAW && !event->reverses;
+}
+
+bool count_record_changes_total(const struct event *event)
+{
+    return event->change != EVENT_RETIRE && event->change != EVENT_SHOW &&
+           !is_denial(event);
+}
+
 const char *count_record_op(const struct event *event)
 {
     if (event->reverses)
         return "repeat";
+    if (is_denial(event))
+        return "denied";
     if (event->change == EVENT_RETIRE)
         return "retire";
     return event->change == EVENT_SHOW ? "show" : NULL;
@@ -86,9 +99,10 @@ json_t *count_record_json(const struct event *event)
         "{s:s, s:s*, s:I, s:I, s:s%, s:I, s:I, s:s*, s:s, s:s*}", "stream", stream,
         "node", has_node ? event_node_name(event, node) : NULL, "block",
         (json_int_t)block->number, "time_ms", (json_int_t)block->stamp_ms, "counter",
-        event->name.bytes, (size_t)event->name.len, "amount", (json_int_t)event->amount,
-        "number", (json_int_t)event->number, "numbers",
-        has_node ? local_status(event) : NULL, "id", id, "op", count_record_op(event));
+        event->name.bytes, (size_t)event->name.len, "amount",
+        (json_int_t)(is_denial(event) ? 0 : event->amount), "number",
+        (json_int_t)event->number, "numbers", has_node ? local_status(event) : NULL, "id",
+        id, "op", count_record_op(event));
     if (json == NULL)
         return NULL;
     set_tag(json, event->text);
