@@ -92,21 +92,34 @@ static struct id http_id(const struct msg_request *correction, const char *key)
     return id;
 }
 
-/* A key of 32 hexadecimal digits is the id itself, which tallyctl prints for retries. Any
- * other is hashed with the amount, so that a different correction is no retry. */
-static struct id tallyctl_id(const struct msg_request *correction, const char *key)
+/* The amount is part of the id, so that a different correction is no retry. */
+static struct id hash_with_amount(const struct id *key, int32_t amount)
 {
     char digits[sizeof "-2147483648"];
+    struct id id;
+
+    snprintf(digits, sizeof digits, "%" PRId32, amount);
+    id = id_of_text((const char *)key->byte, sizeof *key, digits, strlen(digits));
+    id_mark_correction(&id);
+    return id;
+}
+
+/* A key of 32 hexadecimal digits is the id itself, which tallyctl prints for retries. */
+static struct id tallyctl_id(const struct msg_request *correction, const char *key)
+{
     struct id id;
 
     if (strlen(key) == ID_HEX &&
         sodium_hex2bin(id.byte, sizeof id, key, ID_HEX, NULL, NULL, NULL) == 0)
         return id;
     id = hash_key(correction, key);
-    snprintf(digits, sizeof digits, "%" PRId32, correction->amount);
-    id = id_of_text((const char *)id.byte, sizeof id, digits, strlen(digits));
-    id_mark_correction(&id);
-    return id;
+    return hash_with_amount(&id, correction->amount);
+}
+
+void correction_set_counter(struct msg_request *correction)
+{
+    if (!id_is_correction(&correction->id))
+        correction->id = hash_with_amount(&correction->id, correction->amount);
 }
 
 void correction_set_key(struct msg_request *correction, enum correction_interface from,

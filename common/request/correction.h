@@ -12,6 +12,10 @@ struct msg_request correction_request(const char *name, int32_t amount,
  * quota has a key, a reason that could pass for a check-out gets a final period. */
 void correction_set_quota(struct msg_request *correction, const struct msg_request *get);
 
+/* Makes the correction apply to a counter. Only its id shows that it is no call, so this replaces
+ * one that the user gave in hexadecimal. A quota keeps such an id, because its receipts have it. */
+void correction_set_counter(struct msg_request *correction);
+
 /* For a key without a total, a correction without a period takes the one that was counted last.
  * Returns a warning if that could make a payment expire, or NULL. `periods` is the set of enum
  * name_period that the quota has. */

@@ -133,10 +133,12 @@ static enum ctl_exit add_run(struct ctl *ctl)
         ctl_complain("cannot count: the node is not running");
         return CTL_UNREACHABLE;
     }
-    if (correction.quota.applies)
+    if (correction.quota.applies) {
         correction_set_quota(&correction.request, &correction.quota.get);
-    else
+    } else {
+        correction_set_counter(&correction.request);
         lookup = unknown_name_check(&ctl->node, ctl->cmdline->arg[0]);
+    }
     code = correction_submit(&correction.request, &correction.response);
     return code == CTL_OK ? print_result(ctl, &correction, &lookup) : code;
 }

@@ -131,6 +131,15 @@ class Stays(FrontDesk):
         self.ctl("credit 201 --minutes 1 --take-back --reason 'refund: check-out'")
         self.assertEqual(self.stays("201", "to_bill", "began"), [(10, "log")])
 
+    def test_the_last_stay_warns_if_a_deleted_total_may_have_ended_a_later_one(self):
+        self.dial("201", 11)
+        self.ctl("check-out 201")
+        self.dial("201", 3)
+        self.assertNotIn("was cleared", self.ctl("bill --of 201 --stay last"))
+        self.ctl("forget minutes --of 201")
+        for command in "bill", "statement":
+            self.assertIn("an earlier guest's bill", " ".join(self.ctl(f"{command} --of 201 --stay last").split()))
+
     def test_a_reset_takes_no_calls_out_of_the_first_stay(self):
         self.dial("201", 30)
         self.ctl("forget minutes --of 201")
