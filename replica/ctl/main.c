@@ -11,7 +11,6 @@
 #include "replica/control/settings_shm.h"
 #include "replica/ctl/cmd/commands.h"
 #include "replica/ctl/lib/client/command_warnings.h"
-#include "replica/ctl/lib/client/node_time_zone.h"
 #include "replica/ctl/lib/suggest.h"
 #include "replica/ctl/lib/time_codes.h"
 
@@ -89,8 +88,8 @@ static enum ctl_exit execute(const struct ctl_cmdline *cmdline,
         ctl.cwd[0] = '\0';
     if (code == CTL_OK && !command->without_node)
         code = open_node(&ctl, can_use_api_socket(cmdline, command));
-    if (code == CTL_OK)
-        code = node_time_zone_adopt(&ctl, command);
+    if (code == CTL_OK && !command->starts_without_response)
+        ctl_node_greet(&ctl.node);
     if (code != CTL_OK) {
         ctl_node_close(&ctl.node);
         return code;

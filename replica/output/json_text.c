@@ -1,6 +1,10 @@
 #include "replica/output/json_text.h"
 
+#include <limits.h>
 #include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
 
 json_t *json_of_bytes(const char *text, size_t len)
 {
@@ -19,4 +23,23 @@ json_t *json_of_bytes(const char *text, size_t len)
     json = json_stringn(utf8, (size_t)(to - utf8));
     free(utf8);
     return json;
+}
+
+json_t *json_of_time_zone(void)
+{
+    static const char directory[] = "zoneinfo/";
+    const char *zone = getenv("TZ"), *name;
+    char target[PATH_MAX] = "";
+
+    zone = zone == NULL ? "/etc/localtime" : zone + (*zone == ':');
+    if (*zone == '/' && readlink(zone, target, sizeof target - 1) > 0)
+        zone = target;
+    name = strstr(zone, directory);
+    if (name != NULL)
+        name += strlen(directory);
+    else
+        name = *zone != '/' && strchr(zone, '/') != NULL && strchr(zone, ',') == NULL
+                   ? zone
+                   : tzname[0];
+    return *name != '\0' ? json_of_bytes(name, strlen(name)) : json_string("UTC");
 }

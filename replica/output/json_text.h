@@ -7,5 +7,7 @@
  * not valid UTF-8, as a caller ID name may be, is decoded as Latin-1. Returns NULL if out
  * of memory. */
 json_t *json_of_bytes(const char *text, size_t len);
+/* Returns the process's time zone: its name, such as Europe/Berlin, or else its abbreviation. */
+json_t *json_of_time_zone(void);
 
 #endif

@@ -3,9 +3,9 @@
 #include <fnmatch.h>
 #include <jansson.h>
 #include <string.h>
-#include <sys/statvfs.h>
 
 #include "common/base/clock.h"
+#include "common/base/free_space.h"
 #include "common/base/log.h"
 #include "common/ipc/shmem.h"
 #include "replica/engine/core/final_numbers.h"
@@ -55,7 +55,7 @@ static void view_of(struct node *node, const struct network *network,
 {
     struct node_figures f;
     struct network_peer peer;
-    struct statvfs fs;
+    const struct free_space space = free_space_here();
 
     node_figures(node, &f);
     *v = (struct gauges_view){.joining = !core_is_open(node_core(node)),
@@ -77,10 +77,8 @@ static void view_of(struct node *node, const struct network *network,
                               .log_end = f.end.lsn,
                               .checkpoint = f.checkpoint,
                               .checkpoint_ms = f.checkpoint_wall_ms};
-    if (statvfs(".", &fs) == 0) {
-        v->disk = (uint64_t)fs.f_blocks * fs.f_frsize;
-        v->disk_free = (uint64_t)fs.f_bavail * fs.f_frsize;
-    }
+    v->disk = space.size;
+    v->disk_free = space.free;
     v->backup = last_backup_read();
     v->history = node_history(node);
     v->history_cut = history_is_cut_short(&v->history.keep, clock_wall_ms());

@@ -3,9 +3,9 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "common/base/free_space.h"
 #include "replica/engine/dir/gap_files.h"
 #include "replica/engine/dir/state_dir.h"
 #include "replica/engine/disk/remove.h"
@@ -86,29 +86,20 @@ static enum err remove_file(void *arg, const char *name, bool archive)
     return err == ERR_OK ? disk_remove(files->fd, name, "the log directory") : err;
 }
 
-static uint64_t available_bytes(const struct statvfs *fs)
-{
-    return (uint64_t)fs->f_bavail * fs->f_frsize;
-}
-
 static uint64_t free_space(void *arg)
 {
     const struct history_files *files = arg;
-    struct statvfs fs;
 
-    return fstatvfs(files->fd, &fs) == 0 ? available_bytes(&fs) : UINT64_MAX;
+    return free_space_usable(free_space_of(files->fd, NULL));
 }
 
 /* If the archive is unavailable, the fetch stops once a file cannot be moved there. */
 static uint64_t archive_space(void *arg, bool *is_shared)
 {
     const struct history_files *files = arg;
-    struct stat archive, log;
-    struct statvfs fs;
 
-    *is_shared = stat(files->archive, &archive) == 0 && fstat(files->fd, &log) == 0 &&
-                 archive.st_dev == log.st_dev;
-    return statvfs(files->archive, &fs) == 0 ? available_bytes(&fs) : UINT64_MAX;
+    *is_shared = free_space_is_shared(files->fd, files->archive);
+    return free_space_usable(free_space_of(-1, files->archive));
 }
 
 static enum err read_gaps(void *arg, struct gap_list *gaps)

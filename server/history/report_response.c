@@ -12,25 +12,6 @@
 
 enum { ROWS_MAX = 50000, INTERVALS_MAX = 10000 };
 
-json_t *history_time_zone_json(void)
-{
-    static const char directory[] = "zoneinfo/";
-    const char *zone = getenv("TZ"), *name;
-    char target[PATH_MAX] = "";
-
-    zone = zone == NULL ? "/etc/localtime" : zone + (*zone == ':');
-    if (*zone == '/' && readlink(zone, target, sizeof target - 1) > 0)
-        zone = target;
-    name = strstr(zone, directory);
-    if (name != NULL)
-        name += strlen(directory);
-    else
-        name = *zone != '/' && strchr(zone, '/') != NULL && strchr(zone, ',') == NULL
-                   ? zone
-                   : tzname[0];
-    return *name != '\0' ? json_of_bytes(name, strlen(name)) : json_string("UTC");
-}
-
 /* Returns the boundaries of the hours, days or months that overlap the range. */
 static json_t *intervals_json(struct history_context *c, uint64_t since_ms)
 {
@@ -58,7 +39,7 @@ json_t *history_report_calendar(struct history_context *c, uint64_t since_ms)
     json_t *intervals = intervals_json(c, since_ms);
 
     return intervals != NULL ? json_pack("{s:o, s:o}", "intervals", intervals,
-                                         "time_zone", history_time_zone_json())
+                                         "time_zone", json_of_time_zone())
                              : NULL;
 }
 

@@ -8,7 +8,5 @@ json_t *history_report_response(struct history_context *c);
 /* Returns the members "intervals" and "time_zone" of a report that begins at since_ms, or NULL
  * with the cause in *c. */
 json_t *history_report_calendar(struct history_context *c, uint64_t since_ms);
-/* Returns the node's time zone: its name, such as Europe/Berlin, or else its abbreviation. */
-json_t *history_time_zone_json(void);
 
 #endif

@@ -5,6 +5,7 @@
 #include "common/base/minmax.h"
 #include "common/rules/quota_names.h"
 #include "replica/history/reader/statement_query.h"
+#include "replica/output/json_text.h"
 #include "server/history/bill_response.h"
 #include "server/history/billed_rows.h"
 #include "server/history/report_response.h"
@@ -47,7 +48,7 @@ static json_t *respond(struct history_context *c, const struct report_options *o
         response = history_context_finish(
             c, &result.report.completeness,
             json_pack("{s:o, s:o, s:O*}", "rows", rows_json(&result.statement),
-                      "time_zone", history_time_zone_json(), "stay", stay));
+                      "time_zone", json_of_time_zone(), "stay", stay));
     statement_result_clear(&result);
     return response;
 }

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/free_space.h"
 #include "common/base/log.h"
 #include "common/conf/value.h"
 #include "replica/control/request_handler.h"
@@ -20,6 +20,7 @@
 #include "replica/engine/core/final_numbers.h"
 #include "replica/engine/core/name_kinds.h"
 #include "replica/engine/core/peer_rules.h"
+#include "replica/engine/dir/fresh_start.h"
 #include "replica/engine/dir/history_cut.h"
 #include "replica/engine/dir/key.h"
 #include "replica/engine/dir/log_growth.h"
@@ -29,6 +30,7 @@
 #include "replica/health/notices.h"
 #include "replica/health/status_listeners.h"
 #include "replica/output/json_get.h"
+#include "replica/output/json_text.h"
 
 extern const struct control_request control_peers_request;
 
@@ -305,17 +307,22 @@ static json_t *json_utc_offsets(const struct cluster *c)
     return own.known ? json_pack("[i, i]", own.utc_offsets[0], own.utc_offsets[1]) : NULL;
 }
 
-static int status_settings(json_t *status, const struct cluster *c)
+static json_t *json_tz(void)
 {
     const char *tz = getenv("TZ");
+
+    return tz != NULL ? json_string(tz) : json_null();
+}
+
+static int status_settings(json_t *status, const struct cluster *c)
+{
     struct control_settings settings;
 
     if (!control_settings_read(&settings))
         return 0;
     return json_object_set_new(
         status, "settings",
-        json_pack("{s:o*, s:o, s:i, s:o*, s:o, s:b}", "tz",
-                  tz != NULL ? json_string(tz) : json_null(), "counters",
+        json_pack("{s:o*, s:o, s:i, s:o*, s:o, s:b}", "tz", json_tz(), "counters",
                   control_json_u64(settings.max_counters), "country",
                   (int)settings.country, "utc_offsets", json_utc_offsets(c), "waiting",
                   settings.needs_restart[0] != '\0' ? json_string(settings.needs_restart)
@@ -400,6 +407,16 @@ static json_t *json_asterisks(const struct core *core)
     return list;
 }
 
+static json_t *json_lost_state(void)
+{
+    struct fresh_start start;
+
+    return fresh_start_read(&start)
+               ? json_pack("{s:o, s:o}", "started_ms", control_json_u64(start.started_ms),
+                           "backup", json_of_bytes(start.backup, strlen(start.backup)))
+               : json_null();
+}
+
 static json_t *do_status(const struct control_view *view, const json_t *json)
 {
     const struct node_figures *f = &view->figures;
@@ -425,6 +442,7 @@ static json_t *do_status(const struct control_view *view, const json_t *json)
         control_status_add_calls(status, &view->about.calls, view->about.now_ms) != 0 ||
         json_object_set_new(status, "checkpoint_postponed",
                             json_boolean(f->checkpoint_postponed)) != 0 ||
+        json_object_set_new(status, "lost_state", json_lost_state()) != 0 ||
         json_object_set_new(status, "limits", json_limits(view->core)) != 0 ||
         json_object_set_new(status, "asterisks", json_asterisks(view->core)) != 0 ||
         (view->node != NULL && status_settings(status, view->about.cluster) != 0) ||
@@ -503,19 +521,17 @@ static json_t *json_visible_warnings(const struct control_view *view,
 /* Adds the node's health as tallyctl status judges it. Returns false if out of memory. */
 static bool add_health(const struct control_view *view, json_t *response)
 {
-    struct verdict_around host = {.now_ms = clock_wall_ms()};
+    const struct free_space space = free_space_here();
+    const struct verdict_around host = {
+        .free = space.free, .size = space.size, .now_ms = clock_wall_ms()};
     json_t *status = do_status(view, NULL), *health = NULL;
     json_t *peers = control_peers_request.handler(view, NULL);
-    struct statvfs fs;
     int failed;
 
-    if (statvfs(".", &fs) == 0) {
-        host.free = (uint64_t)fs.f_bavail * fs.f_frsize;
-        host.size = (uint64_t)fs.f_blocks * fs.f_frsize;
-    }
     if (status != NULL && peers != NULL && redact_names(view, status))
         health = health_report(status, peers, &host, view->token->reads_nodes);
     failed = json_object_update(response, health) |
+             json_object_set_new(response, "time_zone", json_of_time_zone()) |
              json_object_set_new(response, "time_ms", control_json_u64(host.now_ms));
     if (view->token->reads_nodes)
         failed |= json_object_update_new(
@@ -539,7 +555,10 @@ static json_t *do_short_status(const struct control_view *view, const json_t *js
                                !core_is_open(view->core), "full", view->figures.full);
 
     (void)json;
-    if (view->token == NULL || add_health(view, status))
+    if (view->token != NULL
+            ? add_health(view, status)
+            : json_object_set_new(status, "settings",
+                                  json_pack("{s:o*}", "tz", json_tz())) == 0)
         return status;
     json_decref(status);
     return NULL;

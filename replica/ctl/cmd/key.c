@@ -9,7 +9,7 @@ static enum ctl_exit key_run(struct ctl *ctl)
     json_t *status;
     const char *name, *listen;
     struct public_key key;
-    enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
+    enum ctl_exit code = ctl_status(ctl, &status);
 
     if (code != CTL_OK)
         return code;

@@ -231,8 +231,7 @@ static bool add_lease(void *arg, const json_t *lease)
 static enum ctl_exit print_asterisks(struct ctl *ctl)
 {
     json_t *status = NULL;
-    const enum ctl_exit code =
-        ctl_request(ctl, json_pack("{s:s}", "do", "status"), &status);
+    const enum ctl_exit code = ctl_status(ctl, &status);
     const json_t *asterisk;
     size_t i;
 

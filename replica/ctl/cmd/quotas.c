@@ -56,7 +56,7 @@ static enum ctl_exit parse_target(struct ctl *ctl, const char *name,
     code = ctl_component_parse_options(ctl, &verb_specs[VERB_GET], name, &target->given,
                                        &target->get);
     if (code == CTL_OK)
-        code = ctl_request(ctl, json_pack("{s:s}", "do", "status"), &status);
+        code = ctl_status(ctl, &status);
     if (code != CTL_OK)
         return code;
     target->get.country =

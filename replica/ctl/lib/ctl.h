@@ -78,6 +78,8 @@ struct ctl_command {
     /* True if the command needs no node. All other commands run inside the node's state
      * directory. */
     bool without_node;
+    /* True if the command takes no time, and must start while the node does not respond. */
+    bool starts_without_response;
     /* True if members of the Unix group set under [programs] in tally.conf, who cannot
      * enter the state directory, can run the command through the node's API socket. */
     bool allows_api_socket;
@@ -144,6 +146,8 @@ bool ctl_name_matches(const char *pattern, const json_t *item);
 /* Like ctl_node_request(), but returns an exit code: CTL_UNREACHABLE if the node is
  * running but does not respond, CTL_FAILED for any other error. */
 enum ctl_exit ctl_request(struct ctl *ctl, json_t *request, json_t **response);
+/* As ctl_request() for "status", but reuses the latest response. A command that polls needs ctl_request(). */
+enum ctl_exit ctl_status(struct ctl *ctl, json_t **status);
 
 /* Prints one problem that the health check verdict_of() found on the node. In the
  * suggested fix (JSON member "do") only the first line is word-wrapped; the remaining

@@ -18,6 +18,7 @@
 #include "common/conf/conf.h"
 #include "common/ipc/ipc.h"
 #include "replica/ctl/lib/ctl.h"
+#include "replica/ctl/lib/node_time_zone.h"
 #include "replica/ctl/lib/operation.h"
 #include "replica/ctl/lib/place.h"
 #include "replica/engine/block/streams.h"
@@ -121,6 +122,8 @@ void ctl_node_close(struct ctl_node *node)
     if (node->dial_ready)
         dial_free(&node->dial);
     node->dial_ready = false;
+    json_decref(node->status);
+    node->status = NULL;
     ctl_node_unload(node);
 }
 
@@ -269,31 +272,53 @@ static void exit_if_too_old(const json_t *status)
     exit(CTL_FAILED);
 }
 
+static enum err ask_status(struct ctl_node *node, uint64_t end_ms)
+{
+    json_t *request = ctl_plain_request("status"), *reply = NULL;
+    const enum err err = ask_until(node, request, end_ms, &reply);
+
+    json_decref(request);
+    if (err != ERR_OK) {
+        json_decref(reply);
+        return err;
+    }
+    if (node->needs_version_check) {
+        exit_if_too_old(reply);
+        node->logs_authors =
+            node->socket == NULL &&
+            strverscmp(json_get_text(reply, "version", OLDEST_NODE), "0.13") >= 0;
+    }
+    if (node->status == NULL)
+        node_time_zone_adopt(reply);
+    node->needs_version_check = false;
+    json_decref(node->status);
+    node->status = reply;
+    return ERR_OK;
+}
+
+void ctl_node_greet(struct ctl_node *node)
+{
+    if (node->needs_version_check)
+        node->greeting_err = ask_status(node, clock_mono_ms() + CTL_TIMEOUT_MS);
+}
+
 /* As ask_until(). The first request to a node is preceded by "status", unless it is that. */
 static enum err ask_within(struct ctl_node *node, const json_t *request, unsigned wait_ms,
                            json_t **reply)
 {
     const uint64_t end_ms = clock_mono_ms() + wait_ms;
+    const bool is_status = strcmp(json_get_text(request, "do", ""), "status") == 0;
+    enum err err = node->greeting_err;
 
-    if (node->needs_version_check) {
-        json_t *status_request = ctl_plain_request("status");
-        const bool is_status = json_equal(request, status_request);
-        const enum err err = ask_until(node, status_request, end_ms, reply);
-
-        json_decref(status_request);
-        if (err != ERR_OK)
-            return err;
-        exit_if_too_old(*reply);
-        node->needs_version_check = false;
-        node->logs_authors =
-            node->socket == NULL &&
-            strverscmp(json_get_text(*reply, "version", OLDEST_NODE), "0.13") >= 0;
-        if (is_status)
-            return ERR_OK;
-        json_decref(*reply);
-        *reply = NULL;
-    }
-    return ask_until(node, request, end_ms, reply);
+    node->greeting_err = ERR_OK;
+    if (err == ERR_OK && (is_status || node->needs_version_check))
+        err = ask_status(node, end_ms);
+    if (err != ERR_OK)
+        return err;
+    if (!is_status)
+        return ask_until(node, request, end_ms, reply);
+    *reply = json_incref(node->status);
+    return ERR_OK;
 }
 
 /* Errors: as ask_within(). The request is freed. */
@@ -486,6 +511,15 @@ enum err ctl_node_request(struct ctl_node *node, json_t *request, json_t **respo
     json_decref(*response);
     *response = NULL;
     return err;
+}
+
+enum err ctl_node_status(struct ctl_node *node, json_t **status)
+{
+    if (!node->running || node->status == NULL ||
+        json_object_get(node->status, "error") != NULL)
+        return ctl_node_request(node, ctl_plain_request("status"), status);
+    *status = json_incref(node->status);
+    return ERR_OK;
 }
 
 /* ---- the node's key ---- */

@@ -24,6 +24,8 @@ struct ctl_node {
     bool running;
     bool needs_version_check; /* It was running when opened, and has not responded yet. */
     bool logs_authors;        /* Its control socket accepts an author's claim. */
+    json_t *status;        /* the running node's latest response to "status", or NULL */
+    enum err greeting_err; /* why ctl_node_greet() failed, until a request reports it */
     /* the directory is a backup made by tallyctl backup, not a live state directory */
     bool is_backup;
     bool dial_ready;    /* the IPC connection state, `dial`, has been initialized */
@@ -70,6 +72,13 @@ json_t *ctl_plain_request(const char *what);
  *         others     the response has an "error" member, or the node's files cannot be
  *                    read */
 enum err ctl_node_request(struct ctl_node *node, json_t *request, json_t **response);
+
+/* Makes the first contact with a running node: checks its version, keeps its status, and adopts its
+ * time zone. Any request does that too, so call this only to parse a time before the first one.
+ * Prints nothing: if the node does not respond, the next request fails at once. */
+void ctl_node_greet(struct ctl_node *node);
+/* As ctl_node_request() for "status", but returns the latest response if there is one. */
+enum err ctl_node_status(struct ctl_node *node, json_t **status);
 
 /* Sends `request` to a running node and frees it. Prints nothing. A rejection counts as
  * success: *response then has "error" and any other members that the node sent. On

@@ -10,6 +10,7 @@
 #include "common/base/log.h"
 #include "common/base/small_file.h"
 #include "replica/engine/cluster/cluster_state_files.h"
+#include "replica/engine/dir/fresh_start.h"
 #include "replica/engine/dir/gap_files.h"
 #include "replica/engine/dir/key.h"
 #include "replica/engine/dir/state_dir.h"
@@ -248,6 +249,9 @@ enum err cluster_join_finish(bool has_blocks)
      * to the new one. */
     if (err == ERR_OK && mode != CLUSTER_JOIN_KEEP)
         err = cluster_files_remove_tree(INVITATIONS_FILE);
+    /* The cluster has the data of a member that this node replaces. */
+    if (err == ERR_OK && mode != CLUSTER_JOIN_KEEP)
+        err = fresh_start_end();
     if (err == ERR_OK)
         err = switch_to_next_key(&self, mode == CLUSTER_JOIN_KEEP);
     if (err == ERR_OK)

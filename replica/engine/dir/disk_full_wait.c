@@ -4,8 +4,8 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stddef.h>
-#include <sys/statvfs.h>
 
+#include "common/base/free_space.h"
 #include "common/base/log.h"
 
 /* The first check is delayed longer: if startup fails although there is free space, a
@@ -14,9 +14,7 @@ enum { FIRST_CHECK_MS = 5000, CHECK_INTERVAL_MS = 1000 };
 
 static bool has_free_space(void)
 {
-    struct statvfs fs;
-
-    return statvfs(".", &fs) != 0 || fs.f_bavail * fs.f_frsize >= DISK_FULL_MIN_FREE;
+    return free_space_usable(free_space_here()) >= DISK_FULL_MIN_FREE;
 }
 
 void disk_full_wait(void)

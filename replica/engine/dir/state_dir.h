@@ -7,6 +7,7 @@
  *     clock           the confirmed time (dir/clock_file.h)
  *     gaps            where the history is incomplete (dir/gap_files.h)
  *     last-backup     the time of the last rotated backup (dir/last_backup.h)
+ *     fresh-start     whether an earlier state was lost (dir/fresh_start.h)
  *     history-cut     why history is shorter than keep-time (dir/history_cut.h)
  *     log-growth      the log's size on each of the last days (dir/log_growth.h)
  *     nodes, admissions, invitations, inventory, etcd/   created by tallyctl cluster (cluster/cluster_state_files.h)

@@ -11,11 +11,11 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
 #include "common/base/fd_io.h"
+#include "common/base/free_space.h"
 #include "common/base/log.h"
 #include "replica/engine/disk/disk.h"
 #include "replica/engine/disk/remove.h"
@@ -258,11 +258,7 @@ static enum err posix_rename(struct disk *disk, const char *name, const char *to
 
 static uint64_t posix_room(struct disk *disk)
 {
-    struct statvfs fs;
-
-    return fstatvfs(posix(disk)->folder, &fs) == 0
-               ? (uint64_t)fs.f_bavail * (uint64_t)fs.f_frsize
-               : UINT64_MAX;
+    return free_space_usable(free_space_of(posix(disk)->folder, NULL));
 }
 
 static void posix_discard(struct disk *disk, const char *name)

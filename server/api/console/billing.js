@@ -1,14 +1,15 @@
 // What a bill and a statement share: the choice of a month and of a quota's period, and the report of gaps.
 import {nodeTimeMs} from "./api.js";
+import {spreadsheetTimes} from "./csv.js";
 import {periodText, setOptions} from "./dom.js";
 import {gapTexts, warningsOf} from "./history_series.js";
 
 const MONTHS_OFFERED = 25;
 
-/** Returns a month such as 2026-11, in the browser's time zone. @param {number} monthsAgo */
+/** Returns a month such as 2026-11, in the node's time zone. @param {number} monthsAgo */
 export function monthBefore(monthsAgo) {
-    const now = new Date(nodeTimeMs());
-    return new Date(Date.UTC(now.getFullYear(), now.getMonth() - monthsAgo)).toISOString().slice(0, "YYYY-MM".length);
+    const [year, month] = spreadsheetTimes()(nodeTimeMs()).split("-").map(Number);
+    return new Date(Date.UTC(year, month - 1 - monthsAgo)).toISOString().slice(0, "YYYY-MM".length);
 }
 
 /** @param {string} text */

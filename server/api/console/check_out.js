@@ -1,10 +1,10 @@
 // The dialogs that check a guest out and undo that. Each sends one request, which is safe to repeat.
 import {HISTORY_TIMEOUT_MS, may, newIdempotencyKey, problemType, request, sentence} from "./api.js";
-import {$, confirmAction, element, notifyWritten, offerUndo, plural, setText, urlOptions, viewUrl} from "./dom.js";
+import {$, confirmAction, element, formatTime, notifyWritten, offerUndo, plural, setText, urlOptions,
+        viewUrl} from "./dom.js";
 import {revealLastStay} from "./last_stay.js";
 import {fetchPricesRevision} from "./prices.js";
 import {settlement} from "./settlement.js";
-import {stayTime} from "./statement_sheet.js";
 import {amountFormat, fetchStay, hasBegun, staySheet} from "./stay_sheet.js";
 
 /**
@@ -43,7 +43,7 @@ function consequence(preview) {
 
     return [cleared.length > 0 && `This clears ${totalsText(cleared, preview)}.`, "The next stay begins now.",
             stay.since_ms && stay.totals.length === 0 &&
-                `The check-out of ${stayTime(stay.since_ms)} can then no longer be undone.`,
+                `The check-out of ${formatTime(stay.since_ms)} can then no longer be undone.`,
             hasDuration && "Undoing this would start a new period.",
             allowances.length > 0 && "The phone keeps the allowance that was set for it.",
             (manualLock || lock) && "The phone stays locked."].filter(Boolean).join(" ");
@@ -193,7 +193,7 @@ export async function confirmUndoCheckOut(of, stay, isFresh = false) {
     const isUsed = await fetchStay({of, name: stay.quota, stay: "this"}).then(hasBegun, () => null);
     const whose = stay.removed ? "users'" : "guests'";
     const text = [
-        `The stay that ended ${stayTime(stay.since_ms)} continues` + (stay.undo_is_late
+        `The stay that ended ${formatTime(stay.since_ms)} continues` + (stay.undo_is_late
             ? ", but it is too late to restore its credit and totals."
             : ", with the totals that the check-out cleared."),
         isUsed === null && `Any calls since then become part of it, which joins two ${whose} bills.`,

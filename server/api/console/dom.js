@@ -1,5 +1,5 @@
 // Elements, dialogs and messages that all views share. Data is inserted as text, never as markup.
-import {mayHistory, sentence} from "./api.js";
+import {mayHistory, nodeZone, sentence} from "./api.js";
 
 const NOTICE_MS = 6000, UNDO_MS = 30000;
 let noticeTimer = 0, undoTimer = 0;
@@ -49,7 +49,7 @@ export const plural = (count, noun) => `${count.toLocaleString()} ${noun}${count
 
 /** @param {number} ms @param {"short" | "medium"} timeStyle With medium, the time has seconds. */
 export const formatTime = (ms, timeStyle = "short") =>
-    new Date(ms).toLocaleString([], {dateStyle: "medium", timeStyle});
+    new Date(ms).toLocaleString([], {dateStyle: "medium", timeStyle, timeZone: nodeZone()});
 
 /** @param {number} ms */
 export function formatSpan(ms) {

@@ -1,6 +1,6 @@
 // The history of one counter, quota or limit: a chart, a table and a download. The URL holds what is shown, as in
 // #history?kind=limit&name=trunk&range=week.
-import {HISTORY_TIMEOUT_MS, mayHistory, request} from "./api.js";
+import {HISTORY_TIMEOUT_MS, mayHistory, nodeZone, request} from "./api.js";
 import {download} from "./csv.js";
 import {$, describe, element, formatSpan, historyUrl, periodText, plural, refresh, setOptions, setText,
         urlOptions} from "./dom.js";
@@ -22,19 +22,6 @@ const ALL_PERIODS = "all";
 
 const section = $("#history-view"), form = $("form", section);
 let shownUrl = "";
-
-/**
- * Returns the node's time zone, or the browser's if the name is unknown or an ambiguous abbreviation such as IST.
- * @param {string} name
- */
-function usableZone(name) {
-    try {
-        return new Intl.DateTimeFormat([], {timeZone: /\/|^UTC$/.test(name) ? name : undefined})
-            .resolvedOptions().timeZone;
-    } catch (error) {
-        return new Intl.DateTimeFormat().resolvedOptions().timeZone;
-    }
-}
 
 /** Returns the functions that name a point's hour or day. @param {boolean} byHour @param {string} timeZone */
 function labels(byHour, timeZone) {
@@ -135,7 +122,7 @@ function showReport(report, options) {
     const rows = choosePeriod(report.rows.filter(row => row.kind === options.kind), options.period);
     // A range that ends now begins within an hour or day, which is left out.
     const points = pointsOf(report, rows).slice(options.since ? 0 : -range.points);
-    const zone = usableZone(report.time_zone), label = labels(byHour, zone);
+    const zone = nodeZone(), label = labels(byHour, zone);
     const middle = points[Math.floor(points.length / 2)];
 
     setText($("#history-headline"), headline(points, isLimit, options.since ? `on ${label.day(middle)}` : range.words));
@@ -149,7 +136,7 @@ function showReport(report, options) {
     section.classList.toggle("limit", isLimit);
     setText($("#history-measure"), isLimit ? "Peak" : `Counted per ${range.by}`);
     setText($(".summary", section), [
-        ...warningsOf(report, zone),
+        ...warningsOf(report),
         rows.length === 0 && `The log has nothing for the ${options.kind} ${describe(options)} in this time.`,
         isLimit && !options.of && rows.some(row => row.of) && "Peaks are those of the fullest phone or caller.",
         `Hours and days are in ${zone}.`].filter(Boolean).join(" "));

@@ -1,5 +1,5 @@
 // Turns a report of the node into one point for each hour or day. It does not touch the page.
-import {sentence} from "./api.js";
+import {nodeZone, sentence} from "./api.js";
 import {formatSpan, formatTime} from "./dom.js";
 
 /**
@@ -37,6 +37,7 @@ const GAP_TEXTS = {
         ? `Calls ${when} have left no count, as after a crash of Asterisk.`
         : `${OUTAGE_TEXTS[reason]} ${when.replace("from", "from about")}, so calls may have passed unrecorded.`,
     lost_in_join: when => `Usage ${when}, before a node joined the cluster, is missing.`,
+    lost_state: when => `Data ${when} may be lost, because the node started empty. It may need a restore.`,
     lost_in_restore: when => `Usage ${when} is missing, because a node was restored from a backup.`,
 };
 const OUTAGES_LISTED_MAX = 3;
@@ -71,10 +72,10 @@ export function gapTexts(response) {
 
 /**
  * Returns a response's warnings as sentences. The pages show the start of the log themselves, from `covered`.
- * @param {{warnings?: Warning[]}} response @param {string} [timeZone] By default, the browser's.
+ * @param {{warnings?: Warning[]}} response
  */
-export function warningsOf({warnings = []}, timeZone) {
-    const format = new Intl.DateTimeFormat([], {dateStyle: "medium", timeStyle: "short", timeZone}).format;
+export function warningsOf({warnings = []}) {
+    const format = new Intl.DateTimeFormat([], {dateStyle: "medium", timeStyle: "short", timeZone: nodeZone()}).format;
     const earlier = warnings.filter(warning => warning.type === "node_down").slice(0, -OUTAGES_LISTED_MAX);
     const earlierMs = earlier.reduce((sum, outage) => sum + outage.until_ms - outage.since_ms, 0);
     /** @param {Warning} warning */

@@ -65,7 +65,7 @@ export function monthSummary(statement, {name}, phone) {
  * @param {HTMLSelectElement} periodMenu
  */
 export function monthSheet(statement, choice, phone, periodMenu) {
-    const {name, period} = choice, {bill} = statement, times = timeFormat(statement.time_zone);
+    const {name, period} = choice, {bill} = statement, times = timeFormat();
     const rows = rowsOfOnePeriod(statement.rows, period, periodMenu), unit = unitOf(name, rows, phone);
 
     return element(

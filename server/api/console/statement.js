@@ -126,9 +126,9 @@ async function listStays(choice, signal) {
     const since = listsAllOf === choice.of ? "" : "31d";
 
     try {
-        const {stays, time_zone: zone} = await request("GET", "phone/stays", {phone: choice.of, since}, undefined,
+        const {stays} = await request("GET", "phone/stays", {phone: choice.of, since}, undefined,
                                                        {timeoutMs: HISTORY_TIMEOUT_MS, signal});
-        const times = timeFormat(zone), closed = stays.slice(1).map((/** @type {any} */ stay) =>
+        const times = timeFormat(), closed = stays.slice(1).map((/** @type {any} */ stay) =>
             [stay.id, `Stay until ${times.format(stay.until_ms)}`]);
 
         if (!signal.aborted && (!since || listsAllOf !== choice.of))

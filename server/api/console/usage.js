@@ -1,5 +1,5 @@
 // The views of call limits and quotas.
-import {listAll, may, mayHistory, request} from "./api.js";
+import {listAll, may, mayHistory, nodeZone, request} from "./api.js";
 import {openTopUp} from "./corrections.js";
 import {$, element, formatTime, historyLink, periodText, phoneLink, plural, renderRows, rowButton, setText,
         viewUrl} from "./dom.js";
@@ -64,14 +64,16 @@ export function usageRow(kind, {name, of, label, period, amount, max, locked_ms:
 const limitRow = limit => usageRow("limit", limit, [
     limit.of ? limit.name : "", limit.denied ? `${plural(limit.denied, "call")} denied today at this node` : ""]);
 
+/** @param {number} ms */
+const timeOfDay = ms => new Date(ms).toLocaleTimeString([], {timeStyle: "short", timeZone: nodeZone()});
+
 /** @param {Denials} denials */
 export const deniedRow = ({kind, name, denied_today: count, last_denied_ms: lastMs}) => element("li", {}, element(
     "div", {className: "danger"},
     element("p", {className: "usage"}, element("bdi", {className: "key"},
         kind === "locked" ? "Manual locks" : kind === "barred" ? name : historyLink({kind, name}, name)),
             element("span", {}, `${count.toLocaleString()} denied`)),
-    element("small", {}, DENIAL_KINDS[kind] +
-            (lastMs ? `, last at ${new Date(lastMs).toLocaleTimeString([], {timeStyle: "short"})}` : ""))));
+    element("small", {}, DENIAL_KINDS[kind] + (lastMs ? `, last at ${timeOfDay(lastMs)}` : ""))));
 
 /**
  * Returns the limits, quotas and rules that have denied calls today, most first. A quota's row includes the calls that

@@ -3,6 +3,7 @@ there is room, without a restart."""
 
 import atexit
 import errno
+import json
 import os
 import shutil
 import time
@@ -107,6 +108,16 @@ class FullBtrfs(FullDisk):
         eventually(lambda: call(node, "count", ["tickets"]).number, 40, "counting resumes")
         node.stop()
         node.ctl("verify")
+
+    def test_backups_on_another_subvolume_count_toward_the_forecast(self):
+        disk = self.small_disk(0)
+        run("btrfs", "subvolume", "create", f"{disk}/node")
+        node = self.node(state=f"{disk}/node/state").start()
+        call(node, "count", ["tickets"])
+        for directory, shares_disk in (f"{disk}/backups", True), (f"{self.folder}/backups", False):
+            node.ctl("backup", "--keep", "7", directory)
+            status = json.loads(node.ctl("--json", "status", check=False).stdout)
+            self.assertEqual(status["history"]["forecast"]["with_backups"], shares_disk)
 
     def small_disk(self, _):
         make = shutil.which("mkfs.btrfs")

@@ -7,7 +7,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from support.fetched_history import MIB, ROOM, FetchTest
-from support.harness import call, eventually, free_port, run
+from support.harness import ServerTest, call, eventually, free_port, run
 from support.http_api import api_settings, request, token, wait_serving
 from support.monitored_node import unwrap
 from support.shifted_clock import DAY
@@ -155,3 +155,13 @@ class Forecast(DiskTest):
         self.live_days(1, 20000)
         self.assertEqual(self.warnings(), [])
         self.assertGreater(self.forecast()["days_left"], 100)
+
+
+class UnknownSize(ServerTest):
+    def test_a_file_system_that_reports_no_size_is_not_full(self):
+        disk = self.small_disk(0)
+        node = self.node(state=f"{disk}/state").start()
+        self.assertEqual(call(node, "count", ["hits"]).number, 1)
+        node.ctl("backup", "--keep", "1", f"{disk}/backups")
+        self.assertIn("reports no size", node.ctl("status").stdout)
+        self.assertNotIn("free up", node.ctl("doctor", check=False).stdout)

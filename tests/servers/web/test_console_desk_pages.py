@@ -58,7 +58,7 @@ class DeskPages(HotelConsoleTest):
             times = re.findall(r"\d+:\d\d\s?\w*", "".join(self.texts(f"{selector} :is(li, h3), #phone-refusals")))
             self.assertGreater(len(times), 1)
             for time in times:
-                self.assertRegex(time, r"^6:0\d\sPM$")
+                self.assertRegex(time, r"^9:0\d\sAM$")
 
     def test_tabs_and_panels_without_a_right_are_hidden(self):
         self.talk(1, PREPAID | {"PREPAID": "301"})

@@ -91,4 +91,4 @@ class GuestsCopy(HotelConsoleTest):
         self.emulate("setTimezoneOverride", timezoneId="America/New_York")
         self.visit("phone?of=302")
         self.wait_text("#statement [name=range]", "Stay until Mar 8, 2027, 10:0")
-        self.wait("#phone-stay p", lambda texts: "Mar 8, 2027, 10:0" in texts[0] and "Europe/Berlin" in texts[0])
+        self.wait("#phone-stay p", lambda texts: "Mar 8, 2027, 10:0" in texts[0])

@@ -101,8 +101,8 @@ class Statements(HotelConsoleTest):
         self.wait_text("#statement tbody", "Mar 9, 2027, 12:30")
         self.assertRegex(self.download_rows("#statement-download")[1][0], r"^2027-03-09 00:30:\d\d$")
         self.go("activity")
-        self.wait_text("#activity-view li", "Mar 9, 2027, 8:30")
-        self.assertRegex(self.download_rows("#activity-download")[1][0], r"^2027-03-09 08:30:\d\d$")
+        self.wait_text("#activity-view li", "Mar 9, 2027, 12:30")
+        self.assertRegex(self.download_rows("#activity-download")[1][0], r"^2027-03-09 00:30:\d\d$")
 
     def test_a_top_up_promises_no_refund_and_a_first_payment_goes_to_credit(self):
         self.talk(30)

@@ -17,6 +17,7 @@
 #include "replica/ctl/lib/backup/backup_age.h"
 #include "replica/ctl/lib/disk_space.h"
 #include "replica/engine/dir/key.h"
+#include "replica/health/verdict.h"
 #include "replica/output/json_get.h"
 
 enum {
@@ -74,13 +75,11 @@ void doctor_key(struct doctor *d)
 void doctor_room(struct doctor *d)
 {
     char text[DISK_SPACE_TEXT_SIZE];
-    struct disk_space room;
+    const struct free_space room = free_space_here();
 
-    if (!disk_space_read(&room))
-        return;
     disk_space_format(&room, text);
     doctor_say(d, "room",
-               room.free < 256 * MIB
+               free_space_usable(room) < 256 * MIB
                    ? "free up disk space: new counts are refused when the disk is full"
                    : NULL,
                "%s", text);
@@ -138,6 +137,7 @@ void doctor_backup(struct doctor *d)
 
     if (d->state != DOCTOR_STATE_EXISTS || d->ctl->node.is_backup)
         return;
+    doctor_say_problems(d, "backup", verdict_of_lost_state(d->status));
     if (!last.attempted)
         report_missing_backup(d);
     else if (backup_age_format(last, age))

@@ -40,8 +40,7 @@ static struct key_usage usage_of(const json_t *json)
 static enum ctl_exit fetch_status(struct import *import)
 {
     json_t *status, *capacity;
-    const enum ctl_exit code =
-        ctl_request(import->ctl, ctl_plain_request("status"), &status);
+    const enum ctl_exit code = ctl_status(import->ctl, &status);
     size_t i;
 
     if (code != CTL_OK)

@@ -12,6 +12,7 @@
 #include "replica/ctl/lib/backup/backup_gaps.h"
 #include "replica/ctl/lib/shell_command.h"
 #include "replica/engine/cluster/join.h"
+#include "replica/engine/dir/fresh_start.h"
 #include "replica/engine/dir/gap_files.h"
 #include "replica/history/event.h"
 
@@ -92,6 +93,12 @@ struct gap_remedy gap_remedy_of(const struct gap_entry *e)
         return (struct gap_remedy){
             "merging",
             "This node's merge is unfinished. To complete it, run: " CLUSTER_JOIN_MERGE_COMMAND,
+            false};
+    case SHORTFALL_LOST_STATE:
+        return (struct gap_remedy){
+            "lost_state",
+            "This node started empty, although an earlier node has left backups. tallyctl status "
+            "names the one to restore. If you meant to start empty, run: " FRESH_START_DISMISSAL,
             false};
     case SHORTFALL_GAPS_ARRIVING:
         return (struct gap_remedy){

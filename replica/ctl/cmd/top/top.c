@@ -10,11 +10,11 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/free_space.h"
 #include "common/text/time_text.h"
 #include "replica/ctl/cmd/top/terminal.h"
 #include "replica/ctl/lib/client/live.h"
 #include "replica/ctl/lib/ctl.h"
-#include "replica/ctl/lib/disk_space.h"
 #include "replica/ctl/lib/history/changes.h"
 #include "replica/ctl/lib/interrupt.h"
 #include "replica/health/verdict.h"
@@ -60,9 +60,8 @@ static enum top_verdict verdict(const json_t *status, const json_t *peers,
 
 static void look_around(struct top_moment *moment)
 {
-    struct disk_space room;
+    const struct free_space room = free_space_here();
 
-    (void)disk_space_read(&room);
     *moment = (struct top_moment){.mono_ms = clock_mono_ms(),
                                   .wall_ms = clock_wall_ms(),
                                   .disk_free = room.free,
@@ -432,5 +431,6 @@ const struct ctl_command ctl_top_command = {
         "Keys: q quits, s sorts, / filters, p pauses, ? shows help.\n\n"
         "Example: monitor a node\n"
         "  tallyctl top\n",
+    .starts_without_response = true,
     .run = top_run,
 };

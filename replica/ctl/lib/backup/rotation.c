@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/free_space.h"
 #include "common/text/quantity.h"
 #include "replica/ctl/lib/backup/backup_policy.h"
 #include "replica/ctl/lib/backup/manifest.h"
@@ -144,19 +144,14 @@ bool rotation_has_space(const struct rotation *r, uint64_t bytes)
 {
     char needed[QUANTITY_TEXT_SIZE], reserved[QUANTITY_TEXT_SIZE],
         available[QUANTITY_TEXT_SIZE];
-    uint64_t free_bytes, reserve;
-    struct statvfs fs;
+    const struct free_space space = free_space_of(-1, r->dir);
+    const uint64_t reserve = backup_policy_reserve(bytes, space.size);
 
-    /* Some network file systems report no size. */
-    if (statvfs(r->dir, &fs) != 0 || fs.f_blocks == 0)
-        return true;
-    free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
-    reserve = backup_policy_reserve(bytes, (uint64_t)fs.f_blocks * fs.f_frsize);
-    if (free_bytes >= bytes + reserve)
+    if (free_space_usable(space) >= bytes + reserve)
         return true;
     quantity_bytes(bytes, needed);
     quantity_bytes(reserve, reserved);
-    quantity_bytes(free_bytes, available);
+    quantity_bytes(space.free, available);
     ctl_complain("%s has %s free, but the backup needs %s and must leave %s. Free some "
                  "space, or use another disk",
                  r->dir, available, needed, reserved);

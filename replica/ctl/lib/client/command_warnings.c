@@ -221,18 +221,12 @@ static void check_values(const struct ctl_cmdline *cmdline,
 }
 
 /* With -d, only the node knows its calling code. */
-static unsigned country_of(struct ctl *ctl)
+static unsigned country_of(const struct ctl *ctl)
 {
-    json_t *status = NULL;
-    unsigned country = ctl->country;
+    const json_t *settings = json_object_get(ctl->node.status, "settings");
 
-    if (country == 0 && ctl->node.running &&
-        ctl_node_try_request(&ctl->node, ctl_plain_request("status"), TIMEOUT_MS,
-                             &status) == ERR_OK)
-        country =
-            (unsigned)json_get_number(json_object_get(status, "settings"), "country");
-    json_decref(status);
-    return country;
+    return ctl->country != 0 ? ctl->country
+                             : (unsigned)json_get_number(settings, "country");
 }
 
 /* A prefix without + or a national prefix is international, so 39* for the French short numbers

@@ -26,8 +26,7 @@ static void find_archive(void *arg, char dir[PATH_MAX])
     json_t *status = NULL;
 
     snprintf(dir, PATH_MAX, "%s", ctl->archive);
-    if (!ctl->node.running ||
-        ctl_request(ctl, ctl_plain_request("status"), &status) != CTL_OK)
+    if (!ctl->node.running || ctl_status(ctl, &status) != CTL_OK)
         return;
     snprintf(dir, PATH_MAX, "%s",
              json_get_text(json_object_get(status, "archive"), "folder", ""));
@@ -84,21 +83,33 @@ enum ctl_exit history_scan(struct ctl *ctl, size_t max_segments, struct history 
                                                                       : CTL_FAILED;
 }
 
+/* The range comes with the list of peers, so that it has all that they are known to have sent.
+ * The caller frees *peers. */
+static enum ctl_exit request_range(struct ctl *ctl, struct history_range *range,
+                                   json_t **peers)
+{
+    enum ctl_exit code = ctl_request(ctl, ctl_plain_request("peers"), peers);
+    json_t *status = NULL;
+
+    /* A node of 0.12.0 has the range only in its status. */
+    if (code == CTL_OK && json_object_get(*peers, "log") == NULL)
+        code = ctl_request(ctl, ctl_plain_request("status"), &status);
+    if (code == CTL_OK)
+        *range = history_range_of(status != NULL ? status : *peers);
+    json_decref(status);
+    return code;
+}
+
 enum ctl_exit history_get_range(struct ctl *ctl, struct history_range *range)
 {
-    json_t *status;
+    json_t *peers = NULL;
     enum ctl_exit code;
 
     /* The checkpoint of a stopped node shows whether it has had peers. */
     *range = (struct history_range){.limit = UINT64_MAX, .standalone = true};
-    if (!ctl->node.running)
-        return CTL_OK;
-    code = ctl_request(ctl, ctl_plain_request("status"), &status);
-    if (code != CTL_OK)
-        return code;
-    *range = history_range_of(status);
-    json_decref(status);
-    return CTL_OK;
+    code = ctl->node.running ? request_range(ctl, range, &peers) : CTL_OK;
+    json_decref(peers);
+    return code;
 }
 
 /* Returns 0 if the manifest cannot be read. The earliest manifests have only the time of the backup. */
@@ -115,7 +126,6 @@ static uint64_t read_backup_end_ms(void)
     return end_ms;
 }
 
-/* The peers come first, so that the range has all that they are known to have sent. */
 enum ctl_exit history_get_node(struct ctl *ctl, struct history_node *node)
 {
     json_t *peers = NULL, *status = NULL;
@@ -126,11 +136,10 @@ enum ctl_exit history_get_node(struct ctl *ctl, struct history_node *node)
         node->backup_end_ms = read_backup_end_ms();
     if (!ctl->node.running)
         return history_get_range(ctl, &node->range);
-    code = ctl_request(ctl, ctl_plain_request("peers"), &peers);
+    code = request_range(ctl, &node->range, &peers);
     if (code == CTL_OK)
-        code = ctl_request(ctl, ctl_plain_request("status"), &status);
+        code = ctl_status(ctl, &status);
     if (code == CTL_OK) {
-        node->range = history_range_of(status);
         node->peers = json_incref(json_object_get(peers, "peers"));
         node->catching_up = json_get_true(status, "catching_up");
         node->fetching = backfill_is_arriving(history_fetch_state(status));

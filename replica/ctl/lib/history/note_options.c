@@ -19,7 +19,7 @@ static enum ctl_exit read_country(struct ctl *ctl, const struct msg_text *key,
                          "formats of the number, use -c FILE instead of -d");
         return CTL_OK;
     }
-    code = ctl_request(ctl, ctl_plain_request("status"), &status);
+    code = ctl_status(ctl, &status);
     if (code != CTL_OK)
         return code;
     *country = (unsigned)json_get_number(json_object_get(status, "settings"), "country");
