@@ -13,24 +13,33 @@ struct phone_removal {
     const struct phone_request *request;
     struct phone_facts facts; /* all of them, whatever the client may see */
     struct msg_text label;    /* of the next user, or empty */
+    struct timeline timeline;
     bool is_listed;
     /* Settings ignore case, so they may be those of another phone. */
     bool shares_settings;
 };
 
-/* Returns NULL, or what is wrong with the request's member "label". */
-const char *phone_removal_read(struct phone_removal *removal,
-                               const struct phone_request *r);
+/* If it returns false, the handler returns *response. The caller frees timeline.mark in any case. */
+bool phone_removal_read(struct phone_removal *removal, const struct phone_request *r,
+                        json_t **response);
 
 /* Checks the rights for every deletion. `refusal` is as for token_may(), but not NULL. */
 bool phone_removal_is_authorized(const struct phone_removal *removal, json_t **refusal);
+/* Checks the same rights for the undo of the phone's removal, which restores its label. */
+bool phone_removal_may_undo(const struct phone_request *r, json_t **refusal);
 /* Returns false, and sets *refusal, unless the phone can be removed now. `billed` is the quota of
- * its check-out. */
+ * its check-out, and left_ms as in struct stay_note. */
 bool phone_removal_is_possible(const struct phone_removal *removal,
-                               const struct stay_quota *billed, json_t **refusal);
+                               const struct stay_quota *billed, uint64_t left_ms,
+                               json_t **refusal);
 
 /* Sets *write to the next deletion that the note calls for. Returns false if none remains. */
 bool phone_removal_next(const struct phone_removal *removal, const struct stay_note *note,
                         struct phone_write *write);
+/* Sets *write to the next edit of the timeline that must precede a write of `note`, the stored one: it
+ * stores the last removal before a new note replaces it, or restores the label while that is undone. */
+bool phone_removal_next_edit(const struct phone_store *store, const struct timeline *t,
+                             const struct stay_note *note, bool is_replaced,
+                             struct phone_write *write);
 
 #endif

@@ -3,7 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/conf/datetime.h"
 #include "common/request/key.h"
+#include "common/request/note_validation.h"
 #include "common/request/phone_lock.h"
 #include "common/request/refusal.h"
 #include "common/rules/phone_labels.h"
@@ -12,6 +14,7 @@
 #include "replica/control/settings_shm.h"
 #include "replica/control/token_access.h"
 #include "replica/output/json_get.h"
+#include "replica/output/json_text.h"
 #include "replica/phones/phone_directory.h"
 
 static bool may_read(const void *view, const char *name)
@@ -146,6 +149,73 @@ json_t *phone_request_write(const struct phone_request *r,
 {
     r->view->about.ask.run(r->view->about.ask.arg, write, CONTROL_WAIT_MS);
     return NULL;
+}
+
+json_t *phone_request_write_edit(const struct phone_request *r,
+                                 const struct msg_request *write)
+{
+    r->view->about.ask.steps->runs = 1;
+    return phone_request_write(r, write);
+}
+
+static bool reject(const char *member, const char *expected, json_t **response)
+{
+    char message[256];
+
+    snprintf(message, sizeof message, "\"%s\": %s", member, expected);
+    *response = control_invalid(message);
+    return false;
+}
+
+bool phone_request_label(const struct phone_request *r, const char *member,
+                         struct msg_text *label, json_t **response)
+{
+    const json_t *given = json_object_get(r->json, member);
+    const char *text = json_get_text(r->json, member, "");
+    const struct slice trimmed = slice_trim((struct slice){text, strlen(text)});
+
+    if (given == NULL)
+        return true;
+    *label = (struct msg_text){trimmed.at, (uint8_t)trimmed.len};
+    return (json_is_string(given) && note_text_valid(trimmed.at, trimmed.len)) ||
+           reject(member, NOTE_EXPECTED_TEXT, response);
+}
+
+bool phone_request_past_time(const struct phone_request *r, const char *member,
+                             uint64_t *ms, json_t **response)
+{
+    const json_t *given = json_object_get(r->json, member);
+    const uint64_t now_ms = core_wall(r->store.core);
+    const char *expected = NULL;
+    int64_t number;
+
+    if (given == NULL)
+        return true;
+    /* A shorter number is rather a mistyped date, or in seconds. */
+    if (phone_request_number(given, &number) && number >= INT64_C(100000000000))
+        *ms = (uint64_t)number;
+    else
+        expected = datetime_parse(json_get_text(r->json, member, ""), false, now_ms, ms);
+    if (expected == NULL && (*ms < 1000 || *ms > now_ms))
+        expected = "expected a time that has passed";
+    return expected == NULL || reject(member, expected, response);
+}
+
+bool phone_request_may_backdate(const struct timeline *t, uint64_t ms,
+                                struct msg_text label, json_t **response)
+{
+    const struct msg_text displaced = timeline_displaced(t, ms, label);
+    char message[2 * TEXT_MAX_BYTES];
+    const int len = snprintf(
+        message, sizeof message,
+        "not backdated: the label %.*s would lose all its calls. Check the time, or correct that label first",
+        displaced.len, displaced.bytes);
+
+    if (displaced.len > 0)
+        *response =
+            json_pack("{s:s, s:s, s:o}", "status", status_name(STATUS_DENIED), "type",
+                      "displaces_label", "error", json_of_bytes(message, (size_t)len));
+    return displaced.len == 0;
 }
 
 enum status phone_request_status(const struct control_view *view)

@@ -1,6 +1,7 @@
 /* replica/control/phones/phone_request.h: What the requests about phones share. */
 #ifndef REPLICA_CONTROL_PHONES_PHONE_REQUEST_H
 #define REPLICA_CONTROL_PHONES_PHONE_REQUEST_H
+#include "common/rules/timeline.h"
 #include "replica/control/request_handler.h"
 #include "replica/phones/phone_facts.h"
 
@@ -46,6 +47,18 @@ void phone_request_setting(const struct phone_request *r, enum phone_note note,
 /* Submits the step's write, and returns the handler's result. */
 json_t *phone_request_write(const struct phone_request *r,
                             const struct msg_request *write);
+/* Does the same for a write that cannot lose a race, and of which a request may need any number. */
+json_t *phone_request_write_edit(const struct phone_request *r,
+                                 const struct msg_request *write);
+/* These read a member, and leave the result unchanged if it is absent. If they return false, the handler
+ * returns *response. A time is a string, or milliseconds since 1970. */
+bool phone_request_label(const struct phone_request *r, const char *member,
+                         struct msg_text *label, json_t **response);
+bool phone_request_past_time(const struct phone_request *r, const char *member,
+                             uint64_t *ms, json_t **response);
+/* Refuses in the same way to give the time after `ms` to `label`, if another label would disappear. */
+bool phone_request_may_backdate(const struct timeline *t, uint64_t ms,
+                                struct msg_text label, json_t **response);
 /* Returns {"status", "phone", "changed"}, with a warning unless `message` is NULL. */
 json_t *phone_request_done(const struct phone_request *r, const char *warning_type,
                            const char *message);

@@ -305,7 +305,7 @@ OTHER_COMMAND_OPTIONS = {
     "export": "format by node tag since until month all kind name of", "fsck": "", "help": "", "key": "fingerprint",
     "import": "key-column value-column sheet yes",
     "log": "node tag since until month limit follow from format all kind name", "limits": "format",
-    "quotas": "format", "phone": "label corrects minutes calls remove force ignore-unreachable",
+    "quotas": "format", "phone": "label since at corrects minutes calls remove force ignore-unreachable",
     "locks": "format run", "unlock": "", "check-out": "undo force id ignore-unreachable",
     "phones": "locked labels format", "lock": "force", "stays": "by since prices labels format",
     "statement": "of per for since until month stay labels format",

@@ -30,7 +30,8 @@ class Parts(FrontDesk):
 
         row, other = self.http("GET", "bill?month=this")["rows"]
         self.assertEqual([(each["minutes"], each["to_bill"]) for each in row["former_users"]], [(9, 7), (10, 10)])
-        self.assertEqual(("warning" in row, other.keys() & {"former_users", "warning"}), (False, set()))
+        self.assertEqual((row["warning"].count("former user's part"), other.keys() & {"former_users", "warning"}),
+                         (2, set()))
         first, second = (each["removed_ms"] for each in row["former_users"])
         stays = self.http("GET", "phone/stays?phone=201")["stays"]
         self.assertEqual([each.get("removed_ms") for each in stays], [None, second, first, first])
@@ -113,6 +114,10 @@ class LaterMonth(TimedTest):
         for phone in "203", "204":
             node.ctl("check-out", phone, "--undo")
         node.ctl("checkpoint")
+        self.assertIn("billed 7 of the 31 minutes", node.ctl("bill", "--month", "2037-11").stderr)
+        for phone in "202", "205":
+            node.ctl("phone", phone, "--remove", "--force")
+        node.ctl("check-out", "205")
         self.assertIn("billed 7 of the 31 minutes", node.ctl("bill", "--month", "2037-11").stderr)
 
 

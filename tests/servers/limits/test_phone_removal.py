@@ -162,7 +162,7 @@ class Removals(FrontDesk):
     def test_an_undo_reopens_the_stay_and_says_what_it_does_not_restore(self):
         self.employ("201")
         self.ctl("phone 201 --remove")
-        self.assertIn("does not restore the phone's label", self.ctl("check-out 201 --undo"))
+        self.assertIn("but not the phone's lock", self.ctl("check-out 201 --undo"))
         self.assertEqual((self.stays("201", "to_bill"), self.totals("201")), ([(7,)], {"minutes": 7, "outbound": 1}))
 
 

@@ -148,8 +148,9 @@ class Labels(FrontDesk):
 
     def test_labels_stay_text(self):
         self.dial("201")
+        self.server.ctl("phone", "201", "--label", "Ann")
         for label, cell in ("=1+1", "'=1+1"), ("@SUM(A1)", "'@SUM(A1)"), ("007", "'007"), ('A, "B"', 'A, "B"'):
-            self.server.ctl("phone", "201", "--label", label, "--corrects", self.phone("201").get("label", label))
+            self.server.ctl("phone", "201", "--label", label, "--corrects", self.phone("201")["label"])
             self.assertEqual({excel(self.server, command)[1][-1] for command in TABLES}, {cell})
         self.server.ctl("phone", "201", "--label", "=1+1", "--corrects", label)
         self.assertEqual(parse_csv(self.output("bill --labels --format csv"))[1][-1], "'=1+1")

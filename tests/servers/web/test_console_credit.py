@@ -140,7 +140,7 @@ class PhoneButtons(HotelConsoleTest):
         self.wait_rows("#phone-undo-check-out", "Undo removal")
         self.click("#phone-undo-check-out")
         self.wait_text("#confirm-title", "Undo the removal of 302")
-        self.confirm("label, lock and allowances do not return")
+        self.confirm("label returns")
         self.server.ctl("check-out", "302")
         self.wait_rows("#phone-undo-check-out", "Undo check-out")
 

@@ -7,6 +7,7 @@
 #include "common/base/minmax.h"
 #include "replica/engine/core/capacity.h"
 #include "replica/engine/core/internal.h"
+#include "replica/engine/core/notes/label_notes.h"
 #include "replica/engine/core/notes/legacy_claims.h"
 
 enum {
@@ -195,28 +196,6 @@ static uint64_t drop_time(const struct entry *entry)
                                         : UINT64_MAX);
 }
 
-/* The name in a key ends with a zero byte. */
-static bool has_name(const char *key, size_t len, const char *name)
-{
-    return len > strlen(name) && memcmp(key, name, strlen(name) + 1) == 0;
-}
-
-void note_store_expire(struct core *core, const char *name, uint64_t erased_ms)
-{
-    struct ordered_map_cursor at = {.key = name, .key_len = (uint8_t)strlen(name)};
-    struct entry winner;
-
-    if (note_index_of(core)->erased_ms == erased_ms)
-        return;
-    note_index_of(core)->erased_name = name;
-    note_index_of(core)->erased_ms = erased_ms;
-    while (ordered_map_next(state_of(core), at.key, at.key_len, &at) &&
-           has_name(at.key, at.key_len, name))
-        if (note_winner(entries_in(at.value), &winner) && winner.text_len > 0 &&
-            winner.requested_ms < erased_ms)
-            ordered_map_schedule(state_of(core), at.key, at.key_len, 0, false);
-}
-
 /* The examination of one key. */
 struct visit {
     struct core *core;
@@ -284,6 +263,11 @@ static bool withdraw_legacy_claim(struct visit *v)
     return true;
 }
 
+static bool is_expiring_label(const char *key, size_t len, const struct entry *winner)
+{
+    return winner->ends_ms != 0 && winner->text_len > 0 && label_notes_is_label(key, len);
+}
+
 /* Drops a key's obsolete entries. Losing entries go first, so that they cannot reappear
  * when the expired winner is dropped. */
 static void drop_obsolete(struct visit *v)
@@ -299,16 +283,21 @@ static void drop_obsolete(struct visit *v)
         is_due(v, winner.ends_ms);
     if (withdraw_legacy_claim(v))
         return;
+    if (is_expiring_label(v->key.bytes, v->key.len, &winner)) {
+        if (is_due(v, v->now_ms) && entries_fit(v->core, 1, v->space))
+            label_notes_keep(v->core, &v->key, &winner);
+        return;
+    }
     stable = note_is_stable(v->core, &v->key);
     for (; entries_next(&c, &loser); alone = false)
         if (is_due(v, after(loser.requested_ms, OUTRANKED_MS)) && stable &&
             may_drop(v, &loser))
             note_drop(v->core, &v->key, &loser);
-    drop_ms =
-        winner.requested_ms < note_index_of(v->core)->erased_ms &&
-                has_name(v->key.bytes, v->key.len, note_index_of(v->core)->erased_name)
-            ? winner.requested_ms
-            : drop_time(&winner);
+    drop_ms = drop_time(&winner);
+    if (winner.text_len > 0 && label_notes_is_erased(v->core, &v->key)) {
+        drop_ms = v->now_ms;
+        stable = stable && label_notes_is_oldest(v->core, &v->key);
+    }
     if (alone && is_due(v, drop_ms) && stable && may_drop(v, &winner))
         note_drop(v->core, &v->key, &winner);
 }
@@ -390,7 +379,7 @@ static bool on_change(struct ordered_map *state, const char *key, uint8_t key_le
         return true;
     if (!entries_next(&c, &winner))
         return ordered_map_schedule(state, key, key_len, UINT64_MAX, true);
-    if (entries_next(&c, &loser))
+    if (entries_next(&c, &loser) || is_expiring_label(key, key_len, &winner))
         return ordered_map_schedule(state, key, key_len, 0, winner.text_len == 0);
     if (winner.text_len == 0)
         return ordered_map_schedule(state, key, key_len,

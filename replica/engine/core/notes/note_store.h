@@ -19,16 +19,10 @@ struct note_index {
     /* The map's version at the start of the latest barrier, and of the latest completed
      * one (core_begin_barrier()). */
     uint64_t barrier_version, stable_version;
-    /* The arguments of note_store_expire(). erased_ms is 0 until it is called. */
-    const char *erased_name;
-    uint64_t erased_ms;
+    uint64_t erased_ms; /* the argument of core_expire_former_labels(), or 0 */
 };
 
 extern const struct store note_store;
-
-/* Lets garbage collection drop the notes of this name that have a key and were stored before
- * erased_ms. The name must be a constant, and the same in every call. */
-void note_store_expire(struct core *core, const char *name, uint64_t erased_ms);
 
 struct note_index *note_index_of(const struct core *core);
 /* Return the key's durable entries, or its entries after the pending block. */

@@ -1,0 +1,155 @@
+"""Handovers and removals can be backdated, names corrected and removals undone, and each call follows its entry."""
+
+import json
+import time
+from pathlib import Path
+
+import pytest
+
+from support.front_desk import FrontDesk
+from support.harness import call, eventually
+from support.http_api import token
+from support.itemized_calls import meter
+from support.shifted_clock import DAY, HOUR, files_with
+from support.timed_nodes import TimedTest, iso
+
+FORMER = "(former user)"
+
+
+def bill(node, *options):
+    rows = map(json.loads, node.ctl("--json", "bill", "--labels", *options, check=False).stdout.splitlines())
+    return [(row.get("label"), row["to_bill"]) for row in rows if row["type"] == "phone"]
+
+
+class Timeline(TimedTest):
+    def play(self, node, phone, *steps):
+        """A number is a call of so many minutes, and a text has a command. {N} is the time before step N."""
+        times = []
+        for step in steps:
+            times.append(iso(int(self.clock.now()) - 600))
+            if isinstance(step, int):
+                meter(node, phone, step, "minutes,per=month")
+            else:
+                command, *options = step.format(*times).split()
+                node.ctl(*(("phone", phone, command) if command.startswith("--") else (command, phone)), *options)
+            self.clock.elapse(HOUR)
+        return times
+
+    def test_each_call_follows_its_entry(self):
+        node = self.timed_node("pbx")
+        ann = "--label Ann", 1, 2, 4
+        for phone, (steps, expected) in enumerate((
+                ((*ann, "--label Ben --since {3}", 8), [("Ann", 3), ("Ben", 12)]),
+                ((*ann, "--label Ben", "--label Ben --since {2}", "--label Ben --since {3}"), [("Ann", 3), ("Ben", 4)]),
+                ((1, 2, "--label Ben --since {1}"), [(None, 1), ("Ben", 2)]),
+                ((*ann, "--remove --since {3}", 8), [("Ann", 3), (FORMER, 4), (None, 8)]),
+                ((*ann, "--remove", "--remove --since {3}"), [("Ann", 3), (FORMER, 4)]),
+                ((*ann, "--remove --label Ben --since {3}", "check-out", "--label Bo --corrects Ben"),
+                 [("Ann", 3), ("Bo", 4)]),
+                (("--label Al", 1, "--remove --label Al", 2, "check-out", "--label Ken --corrects Al"),
+                 [("Al", 1), ("Ken", 2)]),
+                (("--label Bne", 1, "--remove --label Cy", 2, "--label Ben --at {1}", 4), [("Ben", 1), ("Cy", 6)]),
+                (("--label Bne", 1, "--label Cy", 2, "--label Ben --corrects Bne", 4), [("Ben", 1), ("Cy", 6)]),
+                (("--label Bne", 1, "--label Bn --at {1}", 2, "--label Ben --at {1}", 4), [("Ben", 7)]),
+                ((*ann, "--remove --label Ben --since {3}", "check-out --undo", 8), [("Ann", 15)]),
+                ((1, "--remove --label Ben", "check-out --undo", 2), [(None, 3)])), 201):
+            with self.subTest(steps=steps):
+                self.play(node, str(phone), *steps)
+                self.assertEqual(bill(node, "--of", str(phone)), expected)
+
+    def test_a_wrong_time_or_name_changes_nothing(self):
+        node = self.timed_node("pbx")
+        times = self.play(node, "201", "--label Ann", 1, "--remove --label Ben", 2, "--label Cy", 4)
+        for options, code, message in ((f"--label Cy --since {times[1]}", 1, "Ben would lose all its calls"),
+                                       (f"--remove --since {times[1]}", 1, "would lose all its calls"),
+                                       ("--label Di --corrects Ann", 1, "since its last removal"),
+                                       ("--label Di --since 2099-01-01", 2, "a time that has passed"),
+                                       (f"--at {times[1]}", 2, "requires --label"),
+                                       ("--label --remove", 2, "--label needs a value")):
+            done = node.ctl("phone", "201", *options.split(), check=False)
+            self.assertEqual((done.returncode, message in done.stderr), (code, True), done.stderr)
+        self.assertEqual(bill(node), [("Ann", 1), ("Ben", 2), ("Cy", 4)])
+
+    def test_a_bill_without_labels_names_the_part_of_a_user_who_left_earlier(self):
+        node = self.timed_node("pbx")
+        times = self.play(node, "201", "--label Ann", 1, 2)
+        self.assertIn("this month   1 minute,", node.ctl("phone", "201", "--remove", "--since", times[2]).stdout)
+        row = json.loads(node.ctl("--json", "bill").stdout.splitlines()[0])
+        self.assertEqual([each["to_bill"] for each in row["former_users"]], [1])
+        self.assertIn("former user's part of this bill is 1 of the 3 minutes", row["warning"])
+        self.assertIn("is locked", node.ctl("lock", "201").stdout)
+
+    def test_a_correction_renames_any_number_of_shifts(self):
+        node = self.timed_node("pbx")
+        for name in ("Bne", "Ann") * 20:
+            call(node, "remember", (f"phone-labels={name}", "of=201"))
+            self.clock.elapse(60)
+            self.play(node, "201", 1)
+        node.ctl("phone", "201", "--label", "Ben", "--corrects", "Bne")
+        self.assertEqual(bill(node), [("Ben", 1), ("Ann", 1)] * 20)
+
+    def test_a_label_never_expires(self):
+        node = self.timed_node("pbx")
+        staff = Path(self.folder, "staff.csv")
+        staff.write_text(f"Extension,Name,Expires\n201,Ann,{iso(int(self.clock.now()) + DAY)[:10]}\n", "ascii")
+        node.ctl("notes", "phone-labels", "--import", str(staff), "--yes")
+        node.ctl("remember", "phone-labels=Ben", "--of", "202", "--for", "1h")
+        self.clock.elapse(3 * DAY)
+        for phone in "201", "202":
+            self.play(node, phone, 1)
+        self.assertEqual(bill(node), [("Ann", 1), ("Ben", 1)])
+
+    def test_erasure_drops_a_corrected_label_with_its_calls_and_keeps_a_vacancy(self):
+        node = self.timed_node("pbx", "[log]\nsegment-size = 1m\nkeep-time = 2d\nerase-history = yes\n")
+        times = self.play(node, "201", "--label Ann-Lee", 1, "--label Bo-Ek", 2)
+        node.ctl("phone", "201", "--label", "")
+        for turn in range(3 * 11):
+            if turn == 3 * 2:
+                node.ctl("phone", "201", "--label", "Ann-Li", "--at", times[1])
+            self.clock.elapse(8 * HOUR)
+            call(node, "count", ("ticks",))
+            eventually(lambda: not node.status()["busy"], 30, "the node is idle")
+        self.assertEqual([files_with(node.state, name) for name in ("Ann-L", "Bo-Ek")], [[], []])
+        self.play(node, "201", 4, "--label Cy", 8)
+        self.assertEqual(bill(node), [(None, 4), ("Cy", 8)])
+
+
+@pytest.mark.sanitized
+class OverHttp(FrontDesk):
+    tokens = token("desk", read="*", write="minutes outbound prepaid", history="*", correct="*")
+
+    def call(self, minutes):
+        """Returns a time between the previous call and this one."""
+        before_ms = time.time_ns() // 1_000_000 + 1
+        eventually(lambda: time.time_ns() // 1_000_000 > before_ms + 1)
+        meter(self.server, "201", minutes, "minutes,per=month")
+        return before_ms + 1
+
+    def test_a_handover_is_backdated_and_a_name_corrected(self):
+        path = "phone/label/correct?phone=201"
+        self.ctl("phone 201 --label Ann")
+        first, second, third = self.call(1), self.call(2), self.call(4)
+        self.http("POST", path, {"label": "Bne", "since": second})
+        self.http("POST", "phone/remove?phone=201", {"label": "Cy", "since": third})
+        self.http("POST", path, {"label": "Ben", "at": second})
+        self.assertEqual(self.http("POST", path, {"label": "Cy", "since": first}, 409)["type"], "displaces_label")
+        self.http("POST", path, {"former_label": "Ben"}, 404)
+        for body in {"label": "X"}, {"since": first}, {"label": "", "at": first}, {"label": "X", "since": "2099-01-01"}:
+            self.http("POST", path, body, 400)
+        self.assertEqual(bill(self.server), [("Ann", 1), ("Ben", 2), ("Cy", 4)])
+        self.assert_described()
+
+    def test_the_undo_of_a_removal_needs_its_rights(self):
+        self.call(1)
+        self.ctl("phone 201 --remove --label Ben")
+        self.assertEqual([self.phone("201", user=user)["stay"]["may_undo"] for user in ("desk", "boss")], [False, True])
+        self.http("POST", "phone/check-out/undo?phone=201", code=403, user="desk")
+        self.http("POST", "phone/check-out/undo?phone=201")
+        self.assertEqual(bill(self.server), [(None, 1)])
+
+    def test_a_room_with_minutes_to_bill_is_removed_only_by_force(self):
+        self.ctl("check-out 201")
+        self.call(7)
+        self.assertIn("Check it out first", self.http("POST", "phone/remove?phone=201", code=409)["detail"])
+        self.http("POST", "phone/remove?phone=201", {"force": True})
+        self.assert_described()
