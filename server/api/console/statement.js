@@ -127,7 +127,7 @@ async function listStays(choice, signal) {
 
     try {
         const {stays} = await request("GET", "phone/stays", {phone: choice.of, since}, undefined,
-                                                       {timeoutMs: HISTORY_TIMEOUT_MS, signal});
+                                      {timeoutMs: HISTORY_TIMEOUT_MS, signal});
         const times = timeFormat(), closed = stays.slice(1).map((/** @type {any} */ stay) =>
             [stay.id, `Stay until ${times.format(stay.until_ms)}`]);
 
