@@ -34,6 +34,7 @@ static const char usage[] =
     "  --joins         machines that invite, join and remove each other, and begin etcd anew\n"
     "  --quiet         60 days of one quiet node with erase-history, downtime and wrong clocks\n"
     "  --stays         a year of one hotel room, with concurrent and interrupted check-outs\n"
+    "  --authors       one node whose blocks mix the requests of calls and people\n"
     "  --fetch         40 days of four nodes that fetch skipped history, and exchange their gaps\n"
     "Options:\n"
     "  --step N        take every Nth seed of the range. The clusters of 1, 4, 7 and so on have an\n"
@@ -456,6 +457,7 @@ static void parse(struct options *o, int argc, char **argv)
                                           {"joins", no_argument, NULL, 'J'},
                                           {"quiet", no_argument, NULL, 'q'},
                                           {"stays", no_argument, NULL, 'Y'},
+                                          {"authors", no_argument, NULL, 'A'},
                                           {"fetch", no_argument, NULL, 'F'},
                                           {"month", no_argument, NULL, 'a'},
                                           {"hours", required_argument, NULL, 'h'},
@@ -506,6 +508,9 @@ static void parse(struct options *o, int argc, char **argv)
             break;
         case 'J':
             o->sim.kind = &kind_joins;
+            break;
+        case 'A':
+            o->sim.kind = &kind_authors;
             break;
         case 'F':
             o->sim.kind = &kind_fetch;

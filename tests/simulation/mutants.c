@@ -14,6 +14,7 @@ static const char *const of_leases[] = {LEASES_MUTANTS(MUTANT_TEXT)};
 static const char *const of_joins[] = {JOINS_MUTANTS(MUTANT_TEXT)};
 static const char *const of_quiet[] = {QUIET_MUTANTS(MUTANT_TEXT)};
 static const char *const of_stays[] = {STAYS_MUTANTS(MUTANT_TEXT)};
+static const char *const of_authors[] = {AUTHORS_MUTANTS(MUTANT_TEXT)};
 static const char *const of_fetch[] = {FETCH_MUTANTS(MUTANT_TEXT)};
 
 /* Few seeds notice these mutants. The search begins with one that did; if the code has changed since, it continues with
@@ -184,6 +185,8 @@ const struct mutant_names mutants_of_quiet = {of_quiet,
                                               sizeof of_quiet / sizeof *of_quiet};
 const struct mutant_names mutants_of_stays = {of_stays,
                                               sizeof of_stays / sizeof *of_stays};
+const struct mutant_names mutants_of_authors = {of_authors,
+                                                sizeof of_authors / sizeof *of_authors};
 const struct mutant_names mutants_of_fetch = {of_fetch,
                                               sizeof of_fetch / sizeof *of_fetch};
 
