@@ -43,6 +43,7 @@ from soak import soak
 from stays import stays
 from support.harness import BIN
 from page_viewers import viewers
+from writes import writes
 from years import years
 
 PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts": durable, "counters": counters,
@@ -53,7 +54,7 @@ PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts":
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
          "state": large_state, "lifecycle": lifecycle, "reports": reports, "history": history, "soak": soak,
          "year": year, "asterisk": dialplan_requests, "minutes": minutes, "load": realistic_load,
-         "years": years}
+         "years": years, "writes": writes}
 
 
 class Settings:

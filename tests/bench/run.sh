@@ -56,6 +56,7 @@
 #                      history    ten consoles on a month of a million events: the first page's CPU, and p99 of calls
 #                      contention eight clients of three nodes increment one note by compare-and-set
 #                      replace    import a million lines, then --replace with 1 % changed: CPU time, peak memory and log
+#                      writes     CPU time and log for each note that is written over HTTP, in batches, or by a call
 #                      merge      cluster join --merge of a million notes against 100,000, during calls
 #                      lists      import, replace, export and delete ten million numbers against one million, during
 #                                 calls; needs 4 GiB of memory, and runs only if it is named
@@ -67,8 +68,8 @@
 #                      soak       10 minutes of calls; likewise
 #   --soak MINUTES   the soak besides, for so long
 #   --baseline DIR   the bin directory of another build, for the parts `asterisk`, `load`, `calls`, `http`, `mixed`,
-#                    `contention`, `log`, `replace`, `reports`, `rules`, `state` and `stays`. `asterisk` and `rules`
-#                    also need its source tree, in DIR/../..
+#                    `contention`, `log`, `replace`, `reports`, `rules`, `state`, `stays` and `writes`. `asterisk`
+#                    and `rules` also need its source tree, in DIR/../..
 #   --lines N        length of the list in the parts `replace`, `lists`, `state` and `lifecycle`; events in `reports`
 #                    and `history`
 #   --no-build       use what is in the build folder (TALLY_BUILD, build/ unless set) as it is

@@ -10,7 +10,7 @@ from support.harness import BIN, ROOT, ServerTest, run
 pytestmark = pytest.mark.bench
 
 PARTS = ("calls,memory,counts,recovery,growth,past,finals,notes,limits,quotas,http,mixed,consoles,contention,replace,"
-         "lists,state,lifecycle,sizes,reports,year,history,stays,log,years")
+         "lists,state,lifecycle,sizes,reports,year,history,stays,log,years,writes")
 ROWS = ("hits.*512 at a time: calls/s", "2,000 waiting", "1,024 outstanding: p99", "recovery of 300,000", "fsck",
         "export of", "recall., 64 at a time", "hold a place", "round trips more", "etcd, 512 outstanding in all: p50",
         "wire per count", "one quota key: CPU", "ids have expired", "counts over HTTP", "idle HTTP connections",
@@ -19,7 +19,7 @@ ROWS = ("hits.*512 at a time: calls/s", "2,000 waiting", "1,024 outstanding: p99
         "rolling counts of one key", "rolling counts from a checkpoint",
         "listing 2,000 quota keys", "report of a limit", "request a month.*p99 of a call", "half reads",
         "consoles showing the first page", "the bill of a stay", "log per count of a quota", "log per deleted number",
-        "hotel: an old month.s bill: CPU time", "office: a removal: peak memory")
+        "hotel: an old month.s bill: CPU time", "office: a removal: peak memory", "in HTTP batches: CPU")
 
 
 class Benchmark(ServerTest):
