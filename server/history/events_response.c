@@ -7,6 +7,7 @@
 #include "common/request/join_notes.h"
 #include "replica/control/request_handler.h"
 #include "replica/history/reader/event_tail.h"
+#include "replica/output/json_get.h"
 #include "server/history/note_runs.h"
 #include "server/history/phone_changes.h"
 #include "server/history/previous_values.h"
@@ -73,6 +74,10 @@ static bool is_selected(void *arg, const struct event *event)
     if (event->kind == EVENT_NOTE &&
         join_note_is_internal(event->name.bytes, event->name.len))
         return false;
+    if (!id_is_zero(&query->before.operation) &&
+        (!id_equal(&event->operation, &query->before.operation) ||
+         phone_change_applies(event)))
+        return false;
     if (phone_change_applies(event))
         return is_in_page && selects_phone_change(page, *event);
     return !(query->changes && is_routine(event)) &&
@@ -97,7 +102,8 @@ static bool add_event(void *arg, const struct event *event)
         return true;
     if (json_array_size(page->list) == 0) {
         page->first_lsn = event->after.lsn;
-        history_cursor_format((struct history_cursor){event->after.lsn, event->index},
+        history_cursor_format((struct history_cursor){event->after.lsn, event->index,
+                                                      page->query->before.operation},
                               page->last);
     }
     if (phone_change_applies(event))
@@ -108,14 +114,35 @@ static bool add_event(void *arg, const struct event *event)
     return note_runs_expand(&page->runs, event, page->list);
 }
 
+static enum err add_previous_values(struct history_context *c, const struct page *page)
+{
+    struct previous_values values = {.first_lsn = page->first_lsn,
+                                     .limit_lsn = c->query.fold ? UINT64_MAX
+                                                                : c->query.before.lsn};
+    enum err err = ERR_OK;
+
+    for (size_t i = json_array_size(page->list); i-- > 0 && err == ERR_OK;) {
+        json_t *event = json_array_get(page->list, i);
+
+        if (strcmp(json_get_text(event, "kind", ""), event_kind_names[EVENT_NOTE]) == 0 &&
+            json_object_get(event, "run") == NULL &&
+            json_object_get(event, "phone_change") == NULL &&
+            !previous_values_want(&values, event))
+            err = ERR_MEMORY;
+    }
+    if (err == ERR_OK)
+        err = previous_values_look_up(&values, c);
+    previous_values_clear(&values);
+    return err;
+}
+
 static enum err list_events(struct history_context *c, struct page *page)
 {
     page->list = json_array();
     event_tail_deliver(&page->tail);
     if (page->events.stopped)
         return ERR_MEMORY;
-    return c->query.previous ? previous_values_add(c, page->list, page->first_lsn)
-                             : ERR_OK;
+    return c->query.previous ? add_previous_values(c, page) : ERR_OK;
 }
 
 /* Returns NULL if out of memory. */
@@ -137,8 +164,11 @@ static enum err read_page(struct history_context *c, struct page *page)
     page->tail =
         (struct event_tail){.query = &page->events, .wanted = c->query.limit + 1};
     page->runs.kept = c->query.limit + 1;
+    page->runs.is_search = c->query.search.text != NULL || c->query.keys.count > 0;
     event_query_select(&page->events, history_context_selection(c));
-    range.limit = min_u64(range.limit, c->query.before.lsn);
+    /* An operation that begins in this page may continue beyond it. */
+    if (!c->query.fold)
+        range.limit = min_u64(range.limit, c->query.before.lsn);
     err = event_query_open(&page->events);
     return err == ERR_OK ? event_tail_read(&page->tail, &range) : err;
 }

@@ -7,6 +7,7 @@
 #include "replica/output/json_text.h"
 #include "server/history/bill_response.h"
 #include "server/history/events_response.h"
+#include "server/history/operation_response.h"
 #include "server/history/report_response.h"
 #include "server/history/statement_response.h"
 #include "server/history/stays_response.h"
@@ -18,6 +19,8 @@ static json_t *run_query(struct history_context *c)
         return history_today_response(c);
     if (c->query.is_stays)
         return history_stays_response(c);
+    if (c->query.is_operation)
+        return history_operation_response(c);
     if (c->query.is_bill)
         return history_bill_response(c);
     if (c->query.is_statement)

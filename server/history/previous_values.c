@@ -2,116 +2,171 @@
  * until each note's earlier change is among them, or they reach previous_since. */
 #include "server/history/previous_values.h"
 
+#include <stdlib.h>
 #include <string.h>
+#include <utlist.h>
 
 #include "common/base/minmax.h"
 #include "replica/output/json_get.h"
+#include "replica/output/json_text.h"
+
+#define HASH_NONFATAL_OOM 1
+#include <uthash.h>
 
 enum {
     SEGMENTS_GROWTH = 4,
-    NOTE_ID_SIZE = UINT8_MAX + 1 + KEY_ESCAPED_SIZE,
+    NOTE_KEY_SIZE = UINT8_MAX + 1 + UINT8_MAX,
 };
 
-/* The member that marks an event until the note's earlier state is known. */
-#define UNKNOWN "previous_unknown"
-
-struct lookup {
-    /* Both map a note's name and key: to an array of its events in the page, and to the JSON of
-     * its latest change that has been read. */
-    json_t *wanted, *latest;
-    uint64_t first_lsn;
-    size_t unknown; /* events in `wanted` whose earlier change has not been read */
+struct wanted_change {
+    json_t *event;
+    struct wanted_change *prev, *next;
 };
 
-static void format_note_id(struct msg_text name, const char *key, char id[NOTE_ID_SIZE])
+struct tracked_note {
+    struct wanted_change *wanted; /* those whose earlier change has not been read */
+    /* The latest change that has been read. It is valid only if `pass` is the current one. */
+    unsigned pass;
+    struct id id;
+    uint64_t ends_ms;
+    uint8_t text_len;
+    char text[TEXT_MAX_BYTES];
+    UT_hash_handle hh;
+    char key[]; /* the name, a NUL, and the note's key */
+};
+
+/* Writes the key of the hash table, and returns its length. */
+static unsigned join_key(struct msg_text name, struct msg_text of,
+                         char key[NOTE_KEY_SIZE])
 {
-    snprintf(id, NOTE_ID_SIZE, "%.*s %s", name.len, name.bytes, key);
+    memcpy(key, name.bytes, name.len);
+    key[name.len] = '\0';
+    memcpy(key + name.len + 1, of.bytes, of.len);
+    return name.len + 1U + of.len;
 }
 
-static bool collect_notes(struct lookup *l, json_t *events)
+static struct tracked_note *track(struct previous_values *values, const json_t *event)
 {
-    json_t *event;
-    size_t i;
+    const char *name = json_get_text(event, "name", ""),
+               *listed = json_get_text(event, "of", "");
+    char of[OF_MAX_BYTES + 1], key[NOTE_KEY_SIZE];
+    const unsigned len = join_key(
+        (struct msg_text){name, (uint8_t)strlen(name)},
+        (struct msg_text){of, (uint8_t)key_unescape(listed, strlen(listed), of)}, key);
+    struct tracked_note *note;
 
-    json_array_foreach(events, i, event)
-    {
-        const char *name = json_get_text(event, "name", "");
-        char id[NOTE_ID_SIZE];
+    HASH_FIND(hh, values->notes, key, len, note);
+    if (note != NULL)
+        return note;
+    note = calloc(1, sizeof *note + len);
+    if (note == NULL)
+        return NULL;
+    memcpy(note->key, key, len);
+    HASH_ADD(hh, values->notes, key, len, note);
+    if (note->hh.tbl != NULL)
+        return note;
+    free(note);
+    return NULL;
+}
 
-        if (strcmp(json_get_text(event, "kind", ""), event_kind_names[EVENT_NOTE]) != 0 ||
-            json_object_get(event, "run") != NULL ||
-            json_object_get(event, "phone_change") != NULL)
-            continue;
-        format_note_id((struct msg_text){name, (uint8_t)strlen(name)},
-                       json_get_text(event, "of", ""), id);
-        if (json_object_get(l->wanted, id) == NULL)
-            json_object_set_new(l->wanted, id, json_array());
-        if (json_array_append(json_object_get(l->wanted, id), event) != 0 ||
-            json_object_set_new(event, UNKNOWN, json_true()) != 0)
-            return false;
-        l->unknown++;
-    }
+bool previous_values_want(struct previous_values *values, json_t *event)
+{
+    struct tracked_note *note = track(values, event);
+    struct wanted_change *change = note != NULL ? malloc(sizeof *change) : NULL;
+
+    if (change == NULL)
+        return false;
+    change->event = event;
+    DL_APPEND(note->wanted, change);
+    values->unknown++;
     return true;
 }
 
-static bool is_same_change(const json_t *a, const json_t *b)
+void previous_values_clear(struct previous_values *values)
 {
-    return json_equal(json_object_get(a, "id"), json_object_get(b, "id")) &&
-           json_equal(json_object_get(a, "time_ms"), json_object_get(b, "time_ms"));
+    struct tracked_note *note = values->notes, *next_note;
+    struct wanted_change *change, *next;
+
+    HASH_CLEAR(hh, values->notes);
+    for (; note != NULL; note = next_note) {
+        next_note = note->hh.next;
+        DL_FOREACH_SAFE(note->wanted, change, next)
+        {
+            free(change);
+        }
+        free(note);
+    }
 }
 
-/* Returns false if out of memory. */
-static bool set_previous(json_t *event, const json_t *earlier)
-{
-    const uint64_t ends_ms = json_get_unsigned(earlier, "ends_ms");
+/* ---- the lookup ---- */
 
-    if (json_object_get(earlier, "text") == NULL ||
-        (ends_ms != 0 && ends_ms <= json_get_unsigned(event, "time_ms")))
-        return true;
-    return json_object_set_new(event, "previous",
-                               json_pack("{s:O, s:O*}", "text",
-                                         json_object_get(earlier, "text"), "ends_ms",
-                                         json_object_get(earlier, "ends_ms"))) == 0;
-}
-
-/* After a gap in the log, the latest change that has been read may be an older one. */
-static bool replaces(const struct event *event, const json_t *earlier)
+static struct wanted_change *find_wanted(const struct tracked_note *note,
+                                         const struct event *event)
 {
+    struct wanted_change *change;
     char id[ID_HEX + 1];
 
-    if (event->replaced == NULL)
-        return false;
-    id_format(event->replaced, id);
-    return strcmp(json_get_text(earlier, "id", ""), id) == 0;
+    id_format(&event->id, id);
+    DL_FOREACH(note->wanted, change)
+    {
+        if (json_get_unsigned(change->event, "time_ms") == event_time_ms(event) &&
+            strcmp(json_get_text(change->event, "id", ""), id) == 0)
+            break;
+    }
+    return change;
+}
+
+/* Gives a wanted event the note's latest state. Returns false if out of memory. */
+static bool resolve(struct previous_values *values, struct tracked_note *note,
+                    const struct event *event)
+{
+    struct wanted_change *change = find_wanted(note, event);
+    json_t *json;
+
+    if (change == NULL)
+        return true;
+    json = change->event;
+    DL_DELETE(note->wanted, change);
+    free(change);
+    values->unknown--;
+    if (event->is_new || note->text_len == 0 ||
+        (note->ends_ms != 0 && note->ends_ms <= event_time_ms(event)))
+        return true;
+    return json_object_set_new(
+               json, "previous",
+               json_pack("{s:o, s:o*}", "text", json_of_bytes(note->text, note->text_len),
+                         "ends_ms",
+                         note->ends_ms != 0 ? json_integer((json_int_t)note->ends_ms)
+                                            : NULL)) == 0;
 }
 
 static bool read_change(void *arg, const struct event *event)
 {
-    struct lookup *l = arg;
-    char key[KEY_ESCAPED_SIZE], id[NOTE_ID_SIZE];
-    json_t *listed, *earlier, *change;
-    bool ok = true, is_known;
+    struct previous_values *values = arg;
+    char key[NOTE_KEY_SIZE];
+    const unsigned len = join_key(event->name, event->of, key);
+    struct tracked_note *note;
+    bool is_known;
 
-    key_escape(event->of.bytes, event->of.len, key);
-    format_note_id(event->name, key, id);
-    listed = json_object_get(l->wanted, id);
-    if (listed == NULL)
+    HASH_FIND(hh, values->notes, key, len, note);
+    if (note == NULL || note->wanted == NULL)
         return true;
-    earlier = json_object_get(l->latest, id);
-    change = event_json(event);
-    is_known =
-        event->after.lsn >= l->first_lsn && (event->is_new || replaces(event, earlier));
-    for (size_t i = 0; is_known && i < json_array_size(listed); i++)
-        if (is_same_change(json_array_get(listed, i), change) &&
-            json_object_del(json_array_get(listed, i), UNKNOWN) == 0) {
-            l->unknown--;
-            ok =
-                ok && (event->is_new || set_previous(json_array_get(listed, i), earlier));
-        }
-    return json_object_set_new(l->latest, id, change) == 0 && ok;
+    /* After a gap in the log, the latest change that has been read may be an older one. */
+    is_known = event->is_new || (note->pass == values->pass && event->replaced != NULL &&
+                                 id_equal(event->replaced, &note->id));
+    if (is_known && event->after.lsn >= values->first_lsn &&
+        !resolve(values, note, event))
+        return false;
+    note->pass = values->pass;
+    note->id = event->id;
+    note->ends_ms = event->ends_ms;
+    note->text_len = event->text.len;
+    memcpy(note->text, event->text.bytes, event->text.len);
+    return true;
 }
 
-static enum err search(struct history_context *c, struct lookup *l, struct event_query *q)
+static enum err search(struct previous_values *values, struct history_context *c,
+                       struct event_query *q)
 {
     struct history_range range = history_range_of(c->node);
     struct history_span span = {.since_ms = c->query.previous_since_ms,
@@ -120,32 +175,35 @@ static enum err search(struct history_context *c, struct lookup *l, struct event
     enum err err;
 
     history_context_prepare_lookup(c, q, EVENT_NOTE);
-    range.limit = min_u64(range.limit, c->query.before.lsn);
+    range.limit = min_u64(range.limit, values->limit_lsn);
     for (err = event_query_open(q); err == ERR_OK; span.max_segments *= SEGMENTS_GROWTH) {
-        json_object_clear(l->latest);
+        values->pass++;
         event_query_rewind(q, span);
         err = event_query_read(q, &range);
         if (q->stopped)
             return ERR_MEMORY;
-        if (l->unknown == 0 || !history_extent(q->history)->has_older)
+        if (values->unknown == 0 || !history_extent(q->history)->has_older)
             break;
     }
     return err;
 }
 
-enum err previous_values_add(struct history_context *c, json_t *events,
-                             uint64_t first_lsn)
+enum err previous_values_look_up(struct previous_values *values,
+                                 struct history_context *c)
 {
-    struct lookup l = {
-        .wanted = json_object(), .latest = json_object(), .first_lsn = first_lsn};
-    struct event_query q = {.ignores_withdrawals = true, .fn = read_change, .arg = &l};
-    enum err err = collect_notes(&l, events) ? ERR_OK : ERR_MEMORY;
+    struct event_query q = {
+        .ignores_withdrawals = true, .fn = read_change, .arg = values};
+    enum err err;
 
-    if (err == ERR_OK && l.unknown > 0) {
-        err = search(c, &l, &q);
-        event_query_close(&q);
-    }
-    json_decref(l.wanted);
-    json_decref(l.latest);
+    if (values->unknown == 0)
+        return ERR_OK;
+    err = search(values, c, &q);
+    event_query_close(&q);
+    for (const struct tracked_note *note = values->notes; note != NULL;
+         note = note->hh.next)
+        for (const struct wanted_change *each = note->wanted; each != NULL;
+             each = each->next)
+            if (json_object_set_new(each->event, "previous_unknown", json_true()) != 0)
+                return ERR_MEMORY;
     return err;
 }

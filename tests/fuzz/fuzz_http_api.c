@@ -64,6 +64,7 @@ static void check_history_query(json_t *call)
     /* The state process has authorized this name, so it must be the one that is read. */
     require(query.name == json_get_text(call, "name", NULL));
     require(query.name != NULL ? strpbrk(query.name, "*?[\\") == NULL : !query.is_report);
+    require(!query.is_operation || !id_is_zero(&query.operation));
     history_cursor_format(query.before, cursor);
 }
 

@@ -113,7 +113,7 @@ def validate(responses, description=DESCRIPTION):
     records = []
     for method, path, response in responses:
         template = next((each for each in templates if re.fullmatch(
-            each.replace("{name}", "[^/]+").replace("{key}", ".*"), path.split("?")[0])), "")
+            re.sub("{(name|id)}", "[^/]+", each).replace("{key}", ".*"), path.split("?")[0])), "")
         if method.lower() in templates.get(template, ()):
             content_type = response.headers["Content-Type"].split(";")[0]
             records.append({"method": method, "path": template, "code": response.code, "type": content_type,

@@ -1,11 +1,14 @@
 /* replica/control/requests/keys.c: The request "keys", which says how this node would read texts as
- * keys. With a name, it also returns their notes, so that an import can be undone. */
+ * keys. With a name, it also returns their notes, so that an import can be undone, and can
+ * skip those that have changed since its preview. */
+#include "common/base/clock.h"
 #include "common/request/key.h"
 #include "common/request/key_shape.h"
 #include "replica/control/key_listing.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/settings_shm.h"
 #include "replica/control/verb_options.h"
+#include "replica/engine/core/entry_authors.h"
 
 /* Returns a more specific kind than the key's shape, or NULL if there is none. */
 static const char *subkind_of(struct slice of, unsigned country)
@@ -67,6 +70,9 @@ static bool add_note(const struct core *core, json_t *name, json_t *key,
         return false;
     if (control_options_parse(json, &verb_specs[VERB_RECALL], &options, &recall, error))
         note = control_find_note(core, &recall);
+    if (json_is_object(note))
+        json_object_set_new(description, "written_ms",
+                            control_json_u64(core_note_written_ms(core, &recall)));
     json_decref(json);
     return json_is_null(note) || json_object_set_new(description, "note", note) == 0;
 }
@@ -111,7 +117,8 @@ static json_t *do_keys(const struct control_view *view, const json_t *json)
             return NULL;
         }
     }
-    return json_pack("{s:o}", "keys", results);
+    return json_pack("{s:o, s:o}", "keys", results, "time_ms",
+                     control_json_u64(clock_wall_ms()));
 }
 
 const struct control_request control_keys_request = {

@@ -107,13 +107,13 @@ class Authors(AuthorsTest):
             self.assertEqual([row[-1] for row in csv.reader(rows)], ["by", *authors])
             self.assertEqual([each.get("by", "") for each in log(self.server, *words, "--limit", "99")], authors)
 
-    def test_an_operation_is_one_command_one_batch_one_check_out_or_the_requests_with_one_key(self):
+    def test_an_operation_is_one_command_one_check_out_or_the_requests_with_one_key(self):
         import_list(self.server, "+49301000001", "+49301000002")
         import_list(self.server, "+49301000003")
         self.send("POST", "/v1/notes/block", batch("a", "b"), operation="import 1")
         self.send("PUT", "/v1/notes/block/alone", {"value": "x"})
-        self.send("POST", "/v1/notes/block", batch("c", "d"))
-        self.send("POST", "/v1/notes/block", batch("e"))
+        self.send("POST", "/v1/notes/block", batch("c", "d"), operation="2")
+        self.send("POST", "/v1/notes/block", batch("e"), operation="important")
         self.send("DELETE", "/v1/notes/block/a", operation="import 1")
         self.send("PUT", "/v1/notes/block/f", {"value": "x"}, operation="import 1", by="night")
         self.send("PUT", "/v1/notes/block/g", {"value": "x"}, operation="import 1", user="ben")

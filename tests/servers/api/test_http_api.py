@@ -49,6 +49,7 @@ OPERATIONS = [
     ("GET", "/v1/reports/mine", None, "history read"),
     ("GET", "/v1/events?name=mine", None, "history read"),
     ("GET", "/v1/events?name=mine&fold=true&previous=true", None, "history read"),
+    ("GET", f"/v1/operations/{'1' * 32}?name=mine&previous=true", None, "history read"),
     ("GET", "/v1/reports/mine?month=this", None, "history read"),
     ("GET", "/v1/today", None, None),  # It needs history on any name, and lists only the permitted ones.
     ("GET", "/v1/quotas?name=mine&sort=fullest", None, "read"),
@@ -288,7 +289,8 @@ class Routes(ApiTest):
 class Access(ApiTest):
     def test_every_operation_needs_a_valid_token_with_the_right_on_the_name(self):
         self.assertEqual(
-            {(method.lower(), path.split("?")[0].replace("mine", "{name}").replace("}/key", "}/{key}"))
+            {(method.lower(),
+              path.split("?")[0].replace("mine", "{name}").replace("}/key", "}/{key}").replace("1" * 32, "{id}"))
              for method, path, _, _ in OPERATIONS + PHONE_OPERATIONS} | {("get", "/v1/openapi.json")},
             {(method, path) for path,
              item in description()["paths"].items() for method in item if method != "parameters"})
