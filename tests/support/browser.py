@@ -161,7 +161,10 @@ class Browser:
         self.session_command("POST", f"element/{element}/{action}", params)
 
     def press(self, keys: str) -> None:
-        """Press each key in turn, wherever the focus is."""
+        """Press each key in turn, wherever the focus is. A lone Enter waits until no form of the console is paused."""
+        if keys == "\ue007":
+            self.run("return new Promise(resolve => { const check = () => document.querySelector('.paused')"
+                     " ? setTimeout(check, 20) : resolve(); check() })")
         actions = [{"type": kind, "value": key} for key in keys for kind in ("keyDown", "keyUp")]
         self.session_command("POST", "actions", {"actions": [{"type": "key", "id": "keyboard", "actions": actions}]})
 

@@ -75,9 +75,10 @@ class ConsoleTest(ApiTest):
         self.wait("dialog", lambda texts: not texts, limit)
 
     def click(self, selector):
-        """Clicks once the element's view has been loaded, because loading moves and replaces elements."""
+        """Clicks once the element's view has been loaded, because loading moves and replaces elements.
+        A form pauses after a question or an error."""
         def clicked():
-            self.wait(f":is({selector}):not(.loading *)", bool)
+            self.wait(f":is({selector}):not(.loading *, .paused button:not(.cancel))", bool)
             self.window.run("document.querySelector(arguments[0])?.scrollIntoView({block: 'center'})", selector)
             try:
                 self.window.act(selector, "click")
@@ -123,6 +124,9 @@ class SupervisorTest(ConsoleTest):
 
     def setUp(self):
         super().setUp()
+        self.start_server()
+
+    def start_server(self):
         self.port, self.tls, self.responses = free_port(), None, []
         self.server = self.node(workers=1, node="country = 49", scripts=PREPAID + api_settings(self.port, TOKENS))
         self.clock = ShiftedClock(self.server, MONDAY + 9 * HOUR)

@@ -2,6 +2,7 @@
 
 import signal
 import time
+import uuid
 
 from support.console import SupervisorTest
 from support.http_api import api_settings, wait_serving
@@ -24,14 +25,10 @@ class ListTest(SupervisorTest):
         return (self.clock.now() + days * 86400) * 1000
 
     def store(self, states):
-        """Writes notes as a colleague. The state None deletes one."""
+        """Writes notes as a colleague, in one operation. The state None deletes one."""
         self.ask(200, "POST", f"/v1/notes/{LIST}", {"notes": [
             {"of": f"+{of}", "value": state[0], "ends_ms": state[1] or 0} if state else {"of": f"+{of}", "value": ""}
-            for of, state in states.items()]})
-
-    def end_run(self):
-        """Makes Activity list the next change in a row of its own."""
-        self.put("other", "1")
+            for of, state in states.items()]}, headers={"Tally-Operation": str(uuid.uuid4())})
 
     def preview(self, states, replace=False, expiry=""):
         """Opens the dialog with these notes in the format of an export."""
@@ -78,9 +75,13 @@ class ListTest(SupervisorTest):
         self.server.write_conf(workers=1, node="country = 49", scripts=api_settings(self.port, tokens))
         self.server.master.send_signal(signal.SIGHUP)
 
-    def open_undo_all(self):
-        """Opens the confirmation for the latest run of changes in Activity."""
+    def open_undo_all(self, title=""):
+        """Opens the confirmation for the latest run of changes in Activity whose row has this text."""
         self.click('[href="#activity"]')
-        self.click(".run summary")
-        self.click(f'[aria-label="Undo all in {LIST}"]')
+        self.wait_text("#activity-view:not(.loading) .run summary", title)
+        number = 1 + self.window.run("return [...document.querySelectorAll('#activity-view > ul > li')].findIndex("
+                                     "row => row.querySelector('summary')?.innerText.includes(arguments[0]))", title)
+        row = f"#activity-view > ul > li:nth-child({number})"
+        self.click(f"{row} summary")
+        self.click(f'{row} [aria-label="Undo all in {LIST}"]')
         self.wait("#confirm-text", lambda texts: texts[0] != "Reading the log…")

@@ -1,17 +1,20 @@
 // The Activity page: the changes in the node's log, newest first.
 import {FRAUD_LOCK_TEXT, fraudLockRow, phoneChangeRow, phoneChangeText} from "./activity_phones.js";
-import {eventRow} from "./activity_rows.js";
+import {authorElement, eventRow} from "./activity_rows.js";
 import {ApiError, HISTORY_TIMEOUT_MS, may, request} from "./api.js";
 import {downloadForSpreadsheet, spreadsheetCell, spreadsheetTimes} from "./csv.js";
 import {$, element, focusRow, formatTime, notify, onClick, plural, refresh, setText} from "./dom.js";
 import {gapTexts, warningsOf} from "./history_series.js";
 import {readLabels} from "./labels.js";
-import {confirmUndoRun} from "./restore.js";
+import {confirmUndoOperation} from "./restore.js";
 import {findUndone} from "./undo.js";
 
 /** @typedef {import("./activity_rows.js").LogEvent} LogEvent @typedef {import("./api.js").Query} Query */
 
 const PAGE_EVENTS = 100, PAGE_MAX = 500;
+const OPERATION_MARGIN_MS = 86400000; // A row lacks the changes that precede its period, or follow a long pause.
+/** @type {Record<string, string>} */
+const OPERATION_KINDS = {import: "Import of ", undo: "Undo of "};
 
 const section = $("#activity-view"), form = $("form", section), more = $(".more", section);
 /** What is shown. Further pages continue its query, whatever the form says by then. */
@@ -48,18 +51,42 @@ const fetchPage = (query, signal) => requestEvents(
 
 /**
  * Requests the next changes of a run. A relative start has moved since the run was listed, so it is left out.
- * @param {Query} query That of the page with the run. @param {string} before @param {number} limit
+ * @param {Query} query That of the page with the run. @param {string} name @param {string} before @param {number} limit
  */
-const runQuery = (query, before, limit) => ({...query, since: "", fold: false, kind: "note", before, limit});
+const runQuery = (query, name, before, limit) => ({...query, since: "", fold: false, kind: "note", name, before, limit});
+
+/**
+ * Yields the pages of all changes that a run's operation has made to its list, oldest first.
+ * @param {LogEvent} first @param {boolean} previous @param {AbortSignal} [signal]
+ */
+async function* pagesOfOperation({name, operation, time_ms: firstMs, run}, previous, signal) {
+    const [since, until] = [firstMs - OPERATION_MARGIN_MS, run.last_ms + OPERATION_MARGIN_MS]
+        .map(ms => new Date(ms).toISOString());
+
+    for (let page = {more: true, last: ""}; page.more;) {
+        page = await request("GET", `operations/${operation}`, {name, since, until, previous, after: page.last},
+                             undefined, {timeoutMs: HISTORY_TIMEOUT_MS, signal});
+        yield /** @type {any} */ (page);
+    }
+}
 
 /**
  * Yields all changes of a run, newest first.
- * @param {Query} query @param {import("./activity_rows.js").Run} run @param {AbortSignal} [signal]
- * @returns {AsyncGenerator<LogEvent>}
+ * @param {Query} query @param {LogEvent} first @returns {AsyncGenerator<LogEvent>}
  */
-async function* changesOfRun(query, run, signal) {
+async function* changesOfRun(query, first) {
+    const {name, by, operation, run} = first;
+
+    // Each page of events reads its log segment again, which is slow for a large import.
+    if (operation && !query.search && run.changes > PAGE_MAX) {
+        const pages = [];
+
+        for await (const {events} of pagesOfOperation(first, false))
+            pages.push(events);
+        return yield* pages.flat().reverse().map(event => ({...event, by}));
+    }
     for (let left = run.changes, page = {last: run.before, more: true, events: []}; left > 0 && page.more;) {
-        page = await requestEvents(runQuery(query, page.last, Math.min(left, PAGE_MAX)), signal);
+        page = await requestEvents(runQuery(query, name, page.last, Math.min(left, PAGE_MAX)));
         // A phone's change is stored as a note, but does not end a run.
         const events = page.events.filter((/** @type {LogEvent} */ event) => !event.phone_change);
 
@@ -69,27 +96,30 @@ async function* changesOfRun(query, run, signal) {
 }
 
 /** @param {LogEvent} event The first of a run. @param {Query} query */
-function runRow({name, run}, query) {
+function runRow(event, query) {
+    const {name, by, operation, operation_kind: kind, run} = event;
     const list = element("ul", {}), showMore = element("button", {}, "Show more");
-    const undoAll = element("button", {hidden: !may("write", name), ariaLabel: `Undo all in ${name}`}, "Undo all");
+    const undoAll = element("button", {hidden: !operation || !may("write", name), ariaLabel: `Undo all in ${name}`},
+                            "Undo all");
     const parts = [run.changes > run.deletions && `${(run.changes - run.deletions).toLocaleString()} set`,
                    run.deletions > 0 && `${run.deletions.toLocaleString()} deleted`];
     const position = {before: run.before};
 
     onClick(showMore, async () => {
         const limit = Math.min(run.changes - list.children.length, PAGE_EVENTS);
-        const page = await fetchPage({...runQuery(query, position.before, limit), previous_since: query.since});
-        list.append(...page.events.map((/** @type {LogEvent} */ event) => eventRow(event)));
+        const page = await fetchPage({...runQuery(query, name, position.before, limit), previous_since: query.since});
+        list.append(...page.events.map((/** @type {LogEvent} */ each) => eventRow(each)));
         Object.assign(position, {before: page.last});
         showMore.hidden = !page.more || list.children.length >= run.changes;
     });
-    undoAll.onclick = () => confirmUndoRun(name, signal => changesOfRun({...query, previous: true}, run, signal));
+    undoAll.onclick = () => confirmUndoOperation(name, signal => pagesOfOperation(event, true, signal));
     return element("li", {className: "run"}, element(
         "details", {ontoggle: () => list.children.length === 0 && showMore.click()},
         element("summary", {}, element(
             "div", {className: "event"}, element("small", {}, formatTime(run.last_ms, "medium")),
-            element("p", {}, element("bdi", {className: "key"}, name), element("small", {}, "list")),
-            element("p", {className: "change"}, plural(run.changes, "change"),
+            element("p", {}, element("bdi", {className: "key"}, name),
+                    element("small", {}, "list, ", authorElement(by))),
+            element("p", {className: "change"}, OPERATION_KINDS[kind] || "", plural(run.changes, "change"),
                     element("small", {}, parts.filter(Boolean).join(", ")))), element("span", {className: "actions"})),
         element("footer", {}, undoAll), list, element("footer", {}, showMore)));
 }
@@ -171,7 +201,7 @@ onClick($("#activity-download"), async () => {
     const {query, events: rows} = shown, events = [], timeCell = spreadsheetTimes();
 
     for (const row of rows)
-        for await (const event of row.run ? changesOfRun(query, row.run) : [row])
+        for await (const event of row.run ? changesOfRun(query, row) : [row])
             events.push(event);
     const hasLabels = events.some(event => event.label);
     const lines = events.map(event => [
@@ -181,9 +211,10 @@ onClick($("#activity-download"), async () => {
         event.amount || "",
         spreadsheetCell(event.fraud_lock ? FRAUD_LOCK_TEXT
             : event.phone_change ? phoneChangeText(event.phone_change) : event.text || ""),
+        spreadsheetCell(event.by || ""),
         ...hasLabels ? [spreadsheetCell(event.label || "")] : []].join("\t"));
 
-    downloadForSpreadsheet(
-        "activity", [`time\tnode\tkind\top\tname\tof\tperiod\tamount\ttext${hasLabels ? "\tlabel" : ""}`, ...lines]);
+    downloadForSpreadsheet("activity", [
+        `time\tnode\tkind\top\tname\tof\tperiod\tamount\ttext\tby${hasLabels ? "\tlabel" : ""}`, ...lines]);
     notify(`Downloaded the ${plural(lines.length, "row")} shown.`);
 });

@@ -8,12 +8,13 @@ import {labelElement} from "./labels.js";
 import {CALLS_QUOTA, MINUTES_QUOTA, UNITS, balanceText, readKey} from "./quota_totals.js";
 import {canRestore, confirmRestore, previousContent} from "./restore.js";
 import {isCheckOut, isInEffect, isReset, isReversal, isUndoneInLog, notifyAlreadyUndone, previewReversal,
-        undoCorrections, undoesCheckOut} from "./undo.js";
+        undoCorrections, undoesReset} from "./undo.js";
 
 /**
  * @typedef {{changes: number, deletions: number, last_ms: number, before: string}} Run
  * @typedef {{time_ms: number, node?: string, kind: string, op: string, name: string, of?: string, period?: string,
  *            amount?: number, text?: string, ends_ms?: number, id: string,
+ *            by?: string, operation?: string, operation_kind?: string,
  *            previous?: import("./restore.js").Previous, previous_unknown?: boolean, run?: Run,
  *            fraud_lock?: boolean, label?: string, phone_change?: import("./activity_phones.js").PhoneChange}} LogEvent
  */
@@ -22,6 +23,7 @@ import {isCheckOut, isInEffect, isReset, isReversal, isUndoneInLog, notifyAlread
 const VERBS = {count: "Counted", correct: "Corrected by", withdraw: "Count withdrawn:", reset: "Reset",
                retire: "Hidden", show: "Shown again", acquire: "Call began", release: "Call ended", remember: "Set to",
                forget: "Deleted", close: "Closed"};
+const ROUTINE = ["count", "withdraw", "acquire", "release"]; // These never have an author.
 
 /** Describes the total before and after a correction is undone, and returns its revision. @param {LogEvent} event */
 async function previewUndo(event) {
@@ -124,7 +126,7 @@ function correctionVerbs(event, listed) {
 
     if (isReset(text))
         return ["Reset usage of", `Reset ${unused} of`];
-    if (undoesCheckOut(event, listed))
+    if (undoesReset(event, listed))
         return [`Restored ${unused} of`, "Restored usage of"];
     return [isReversal(text) ? "Gave back" : isCredit(event) ? "Added credit of" : "Topped up by", "Took back"];
 }
@@ -139,9 +141,16 @@ function changeText(event, listed) {
         .filter(Boolean).join(" ");
 }
 
+/**
+ * A local user is marked, because a token may have the same name. The log does not tell a call from an older version.
+ * @param {string} [by]
+ */
+export const authorElement = by => !by ? "author not recorded" : element(
+    "bdi", {className: "author"}, `by ${by.replace(/^token:/, "").replace(/^unix:(.*)/, "$1 (local user)")}`);
+
 /** @param {LogEvent} event @param {boolean} isUndone @param {LogEvent[]} listed All events on the page. */
 export function eventRow(event, isUndone = false, listed = []) {
-    const {time_ms: timeMs, node, kind, op, name, of, label, period, text, ends_ms: endsMs} = event;
+    const {time_ms: timeMs, node, by, kind, op, name, of, label, period, text, ends_ms: endsMs} = event;
     const subject = element("bdi", {className: "key"}, name);
     const details = [period ? `${kind} ${periodText(period)}` : kind === "note" && of ? "list" : kind,
                      node && `on ${node}`, kind === "note" && endsMs && `expires ${formatTime(endsMs)}`];
@@ -153,7 +162,8 @@ export function eventRow(event, isUndone = false, listed = []) {
         element("p", {}, kind === "note" || kind === "vote" ? subject : historyLink({kind, name, of, period}, subject),
                 of ? " " : "", of ? element("bdi", {}, kind === "quota" ? phoneLink(of) : of) : "",
                 label ? " " : "", labelElement(label),
-                element("small", {}, details.filter(Boolean).join(", "))),
+                element("small", {}, details.filter(Boolean).join(", "),
+                        ...by || !ROUTINE.includes(op) ? [", ", authorElement(by)] : [])),
         element("p", {className: "change"}, changeText(event, listed), text ? " " : "",
                 text ? element(op === "remember" ? "span" : "small", {}, element("bdi", {}, text)) : "",
                 was)),

@@ -1,6 +1,6 @@
 // The view of counters. A search such as song-* compares the counters with that prefix as the candidates of a vote.
 /* global shares */
-import {list, listAll, may, request, session} from "./api.js";
+import {list, listAll, may, noneText, request, session} from "./api.js";
 import {openSetCounter} from "./corrections.js";
 import {download, escapeCell} from "./csv.js";
 import {$, element, historyLink, notify, onClick, plural, renderRows, rowButton, setText} from "./dom.js";
@@ -116,7 +116,7 @@ function showCounters(all, text) {
     $("#download").disabled = counters.length === 0;
     const sum = counters.reduce((total, counter) => total + BigInt(counter.total), BigInt(0));
     setText($(".summary", section), session.token.read.length === 0 ? "Your token may not read counters."
-        : counters.length === 0 ? (text ? `Nothing matches “${text}”.` : "There are no counters yet.")
+        : counters.length === 0 ? (text ? `Nothing matches “${text}”.` : noneText("counters", " yet"))
         : `${isComplete ? "" : "The first "}${plural(counters.length, "counter")}` +
           (isVote && isComplete ? `, ${sum.toLocaleString()} in total` : "") +
           (isVote ? ". These are lifetime totals: they include earlier votes and corrections." : ""));

@@ -1,9 +1,9 @@
 // Elements, dialogs and messages that all views share. Data is inserted as text, never as markup.
 import {mayHistory, nodeZone, sentence} from "./api.js";
 
-const NOTICE_MS = 6000, UNDO_MS = 30000;
+const NOTICE_MS = 6000, UNDO_MS = 30000, READING_MS = 750;
 let noticeTimer = 0, undoTimer = 0;
-/** The lines of the toast: the message that Undo belongs to, and a later one. */
+/** The toast's message that Undo belongs to, and a later one, which hides both while it is shown. */
 const toast = {undoable: "", latest: ""};
 
 // Firefox before 119 does not reflect these properties in attributes, on which styles and screen readers depend.
@@ -75,20 +75,21 @@ export const describe = item => item.of ? `${item.of} in ${item.name}` : item.na
 
 /** @param {Partial<typeof toast>} lines */
 function showToast(lines) {
-    const {undoable, latest} = Object.assign(toast, lines), text = [undoable, latest].filter(Boolean).join("\n");
+    const {undoable, latest} = Object.assign(toast, lines), text = latest || undoable;
 
     $("#toast").hidden = text === "";
+    $("#toast").classList.toggle("undoable", latest === "");
     $("#notice").textContent = text;
 }
 
-function withdrawUndo() {
+export function withdrawUndo() {
     clearTimeout(undoTimer);
     $("#undo").hidden = true;
     showToast({undoable: ""});
 }
 
 /**
- * Shows a message that reports no change, so it leaves Undo and its message in place.
+ * Shows a message that reports no change, so Undo and its message return afterwards.
  * @param {string} text "" removes all of them. @param {number} durationMs
  */
 export function notify(text, durationMs = NOTICE_MS) {
@@ -110,7 +111,7 @@ export function offerUndo(undo, durationMs = UNDO_MS) {
     showToast({undoable: toast.latest, latest: ""});
     if (isInToast)
         undoTimer = setTimeout(withdrawUndo, durationMs);
-    $(isInToast ? "#toast" : "#warning").append(button);
+    $(isInToast ? "#notice" : "#warning p").after(button);
     button.hidden = false;
     // The button stays after a failure, so that the user can retry.
     onClick(button, () => undo().catch(error => {
@@ -122,6 +123,8 @@ export function offerUndo(undo, durationMs = UNDO_MS) {
 
 /** Shows a message until it is dismissed, or until the next write succeeds. @param {string} text "" for none. */
 export function warn(text) {
+    if ($("#warning #undo"))
+        withdrawUndo();
     $("#warning").hidden = text === "";
     setText($("#warning p"), text);
 }
@@ -169,21 +172,35 @@ export const showError = (parent, error) =>
  * Runs `action` when the form is submitted, one at a time, and shows its error. An action may outlast its dialog.
  * It then leaves the form alone, which may already be in use for another item. An action that returns false has not
  * finished, because it has asked a question.
+ *
+ * Submitting again may confirm a question or a conflict, so the form then pauses, unless the user changes it.
  * @param {HTMLFormElement} form @param {() => Promise<void | false>} action @param {() => void} onSuccess
  */
 export function onSubmit(form, action, onSuccess = () => {}) {
+    let pauseTimer = 0;
+    const resume = () => form.classList.remove("paused");
+    const pause = () => {
+        clearTimeout(pauseTimer);
+        pauseTimer = setTimeout(resume, READING_MS);
+        form.classList.add("paused");
+    };
     /** @param {Event} event */
     const submit = async event => {
         event.preventDefault();
         if (form.getAttribute("aria-busy") === "true")
             return;
+        if (form.classList.contains("paused"))
+            return pause(); // Enter may be held down.
         form.setAttribute("aria-busy", "true");
         showError(form, "");
         try {
-            if (await action() !== false && form.onsubmit === submit)
-                onSuccess();
+            const isFinished = await action() !== false;
+
+            if (form.onsubmit === submit)
+                (isFinished ? onSuccess : pause)();
         } catch (error) {
             if (form.onsubmit === submit && form.offsetParent !== null) {
+                pause();
                 showError(form, error);
                 $(".error", form).scrollIntoView({block: "nearest"});
             } else if (error instanceof Error) {
@@ -195,6 +212,8 @@ export function onSubmit(form, action, onSuccess = () => {}) {
     };
 
     form.removeAttribute("aria-busy");
+    resume();
+    form.oninput = resume;
     form.onsubmit = submit;
 }
 

@@ -1,16 +1,17 @@
 // Asks the node for the plan of an import, and carries the plan out in batches.
 import {batches, list, listAll, may, request, sentence, writePath} from "./api.js";
-import {notifyWritten} from "./dom.js";
+import {notifyWritten, plural} from "./dom.js";
 import {countEntries, inListTerms} from "./import_terms.js";
 import {saveImportProgress} from "./import_undo.js";
 import {expiryAfter} from "./note_state.js";
-import {isUncertain} from "./note_writes.js";
+import {isUncertain, keptWarnings} from "./note_writes.js";
 
 /**
  * @typedef {{line: number, text: string}} Line
  * @typedef {{line?: number, of?: string, key?: string, value: string, ends_ms?: number}} Change
  * @typedef {{outcome: string, count: number, text: string, advice: string, examples: Line[]}} Finding
- * @typedef {{lines: string[], complete: boolean}} Stored The stored notes of a list, as lines of JSON.
+ * @typedef {{lines: string[], notes: Map<string, import("./api.js").Note>, complete: boolean}} Stored The stored
+ *     notes of a list, as lines of JSON and by key.
  * @typedef {{message: string, choices: {option: string, value: string}[]}} Question
  * @typedef {object} Plan ImportPlan in openapi.json.
  * @property {{title: string, example: string, use?: string}[]} columns
@@ -41,6 +42,10 @@ export const EMPTY_PLAN = {columns: [], lists: [], sheets: [], findings: [], cou
 /** @param {Plan} plan */
 export const countDeletions = plan => plan.delete_before.length + plan.delete_after.length;
 
+/** @param {Plan} plan */
+const countSkipped = ({findings, counts}) =>
+    findings.reduce((sum, {outcome, count}) => sum + (outcome === "skipped" ? count : 0), counts.refused);
+
 /** @param {object} note */
 const storedLine = note => `${JSON.stringify(note, ["of", "value", "value_hex", "ends_ms"])}\n`;
 
@@ -49,19 +54,20 @@ const storedLine = note => `${JSON.stringify(note, ["of", "value", "value_hex", 
  * @param {string} name @param {boolean} all @param {AbortSignal} signal @returns {Promise<Stored>}
  */
 export async function readStored(name, all, signal) {
-    const lines = /** @type {string[]} */ ([]);
+    const lines = /** @type {string[]} */ ([]), notes = new Map();
     let size = 0;
 
     writePath("imports", name);
     if (!all && !may("read", name))
-        return {lines, complete: false};
+        return {lines, notes, complete: false};
     for await (const note of list("notes", {name}, signal)) {
         if (all ? size > BODY_MIB * 2 ** 20 : lines.length === STORED_SAMPLE)
-            return {lines, complete: false};
+            return {lines, notes, complete: false};
+        notes.set(note.of || "", note);
         lines.push(storedLine(note));
         size += lines[lines.length - 1].length;
     }
-    return {lines, complete: true};
+    return {lines, notes, complete: true};
 }
 
 /** @param {string} name @param {string[]} keys @param {AbortSignal} signal @returns {Promise<string[]>} */
@@ -98,7 +104,7 @@ export async function fetchPlan(name, content, stored, choices, signal) {
         if (lines.length === 0)
             break;
         keys.forEach(key => known.add(key));
-        stored = {lines: stored.lines.concat(lines), complete: false};
+        stored = {...stored, lines: stored.lines.concat(lines)};
         plan = await requestPlan(name, content, stored, choices);
     }
     return plan;
@@ -120,13 +126,15 @@ async function requestPlan(name, content, stored, choices) {
 }
 
 /**
- * Stops at the first batch that fails.
- * @param {string} name @param {Plan} plan @param {string | undefined} duration For notes without an expiry time.
+ * Skips the notes that someone else has changed since the preview, and stops at the first batch that fails.
+ * @param {string} name @param {Plan & {preview: import("./import_undo.js").Preview}} plan
+ * @param {string | undefined} duration For notes without an expiry time.
  * @param {import("./import_undo.js").ImportJournal} journal
  * @param {(progress: string) => boolean} proceed Called before each batch. False cancels the import.
  */
 export async function applyPlan(name, plan, duration, journal, proceed) {
     const done = {stored: 0, deleted: 0}, endsMs = expiryAfter(duration);
+    const kept = /** @type {import("./api.js").Item[]} */ ([]), skipped = countSkipped(plan);
     let status = "FINAL";
     const deleted = (atLeast = "") =>
         done.deleted > 0 ? `, and deleted ${atLeast}${done.deleted.toLocaleString()}` : "";
@@ -150,8 +158,13 @@ export async function applyPlan(name, plan, duration, journal, proceed) {
             if (!proceed(`${progress()}…`))
                 throw stopped("The import was cancelled.");
             saveProgress(true);
-            const notes = batch.map(({of, value, ends_ms}) => ({of, value, ends_ms}));
-            await journal.write(name, notes).then(result => {
+            const {due, kept: changed} = await journal.check(name, batch, plan.preview).catch(error => {
+                throw stopped(error.message);
+            });
+            kept.push(...changed.map(({of}) => ({name, of})));
+            if (due.length === 0)
+                continue;
+            await journal.write(name, due).then(result => {
                 status = result.status === "FINAL" ? status : result.status;
                 done[counter] += result.written;
             }, (/** @type {import("./api.js").ApiError} */ error) => {
@@ -159,8 +172,8 @@ export async function applyPlan(name, plan, duration, journal, proceed) {
                 const results = error.problem.results || [];
                 const failed = results.findIndex(result => result.error);
                 done[counter] += error.problem.written || 0;
-                throw stopped(failed < 0 || !batch[failed].line ? error.message
-                    : `Line ${batch[failed].line}: ${sentence(results[failed].error || "")}`, isUncertain(error));
+                throw stopped(failed < 0 || !due[failed].line ? error.message
+                    : `Line ${due[failed].line}: ${sentence(results[failed].error || "")}`, isUncertain(error));
             });
         }
     }
@@ -169,6 +182,8 @@ export async function applyPlan(name, plan, duration, journal, proceed) {
     await write(plan.notes.map(note => ({...note, ends_ms: note.ends_ms || endsMs})), "stored");
     await write(plan.delete_after.map(deletion), "deleted");
     saveImportProgress("");
-    notifyWritten(`Imported ${countEntries(done.stored)} into ${name}${deleted()}.`, {status});
+    notifyWritten(`Imported ${countEntries(done.stored)} into ${name}${deleted()}.` +
+                  (skipped > 0 ? ` Skipped ${plural(skipped, "line")} of the file.` : ""),
+                  {status, warnings: keptWarnings(kept, inListTerms("note"), "had changed since the preview")});
     journal.offerUndo();
 }

@@ -6,7 +6,7 @@ import {countEntries, importsLabels, inListTerms} from "./import_terms.js";
 
 /** @typedef {import("./import_plan.js").Plan} Plan */
 
-const PREVIEW_LINES = 5, COUNTRIES_SHOWN = 8;
+const PREVIEW_LINES = 5, COUNTRIES_SHOWN = 8, SAMPLE_BYTES = 16; // on each side
 /** @type {Record<string, string>} */
 const ANSWERS = {"+": "They start with a country code: prepend +", "0": "They lack their 0: prepend 0",
                  none: "Prepend nothing", dmy: "Day first", mdy: "Month first", phone: "Keys are phone numbers",
@@ -31,15 +31,34 @@ export function columnLabel(plan, number) {
     return `${number}: ${title && example ? `${title} (${example})` : title || example}`;
 }
 
-/** @param {Plan} plan @param {(option: string, value: string) => void} choose */
-function answerButtons(plan, choose) {
+/**
+ * Returns a text of the file in this encoding: the cell with its first byte that is not ASCII, or else its start.
+ * @param {Uint8Array} bytes @param {string} encoding
+ */
+function sampleIn(bytes, encoding) {
+    const at = encoding.startsWith("utf-16") ? 0 : Math.max(0, bytes.findIndex(byte => byte > 127));
+    /** @param {number} start @param {number} end */
+    const cells = (start, end) => new TextDecoder(encoding).decode(bytes.subarray(start, end)).split(/[\r\n\t,;"]/);
+
+    return (cells(Math.max(0, at - SAMPLE_BYTES), at).at(-1) + cells(at, at + 2 * SAMPLE_BYTES)[0]).trim();
+}
+
+/** @param {string} encoding @param {string | Uint8Array} source */
+function encodingLabel(encoding, source) {
+    const sample = typeof source === "string" ? "" : sampleIn(source, encoding);
+
+    return $(`[value="${encoding}"]`, field("encoding")).textContent + (sample && `: “${sample}”`);
+}
+
+/** @param {Plan} plan @param {(option: string, value: string) => void} choose @param {string | Uint8Array} source */
+function answerButtons(plan, choose, source) {
     const choices = plan.refusal ? plan.refusal.choices : [];
     const isMixed = choices.some(({option}) => option !== choices[0].option && option !== "extra-keys");
     /** @param {string} option @param {string} value */
     const label = (option, value) => option === "extra-keys" ? "All of them" : option.endsWith("-column")
         ? (isMixed ? inListTerms("The keys are in column ") : "") +
             value.split(",").map(number => columnLabel(plan, number)).join(" and ")
-        : option === "encoding" ? $(`[value="${value}"]`, field(option)).textContent : inListTerms(ANSWERS[value] || value);
+        : option === "encoding" ? encodingLabel(value, source) : inListTerms(ANSWERS[value] || value);
 
     return choices.map(({option, value}) =>
         element("button", {type: "button", onclick: () => choose(option, value)}, label(option, value)));
@@ -94,13 +113,16 @@ function errorText({refusal, errors, counts}) {
         (more > 0 ? `\nAnd ${plural(more, "more invalid line")}.` : "");
 }
 
-/** @param {Plan} plan @param {boolean} isCompared @param {(option: string, value: string) => void} choose */
-export function showPlan(plan, isCompared, choose) {
+/**
+ * @param {Plan} plan @param {boolean} isCompared @param {(option: string, value: string) => void} choose
+ * @param {string | Uint8Array} source The pasted text, or the file.
+ */
+export function showPlan(plan, isCompared, choose, source = "") {
     const deletions = countDeletions(plan), isEmpty = plan.notes.length + deletions === 0;
     const expires = plan.notes.some(note => note.ends_ms);
 
     showError($("#importer"), errorText(plan));
-    field("answers").replaceChildren(...answerButtons(plan, choose));
+    field("answers").replaceChildren(...answerButtons(plan, choose, source));
     field("findings").replaceChildren(...plan.findings.map(findingRow), ...remarks(plan));
     field("preview").hidden = plan.notes.length === 0;
     $("th:last-child", field("preview")).hidden = !expires;

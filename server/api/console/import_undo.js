@@ -1,10 +1,14 @@
-// Records what an import changes, and offers to take it back. Unlike Activity, that does not need the right `history`.
-import {may, request} from "./api.js";
+// Writes an import's notes, records what that changes, and offers to take it back. Unlike Activity, that does not need
+// the right `history`.
+import {may, newOperationKey, request} from "./api.js";
 import {notify, offerUndo} from "./dom.js";
-import {isSameState, readStates, stateOf} from "./note_state.js";
+import {describeKeys, exists, isInState, isSameState, stateOf} from "./note_state.js";
 import {Reversals, prepareUndo} from "./restore.js";
 
-/** @typedef {{of?: string, value: string, ends_ms?: number}} Write An empty value deletes the note. */
+/**
+ * @typedef {{of?: string, value: string, ends_ms?: number, line?: number}} Write An empty value deletes the note.
+ * @typedef {{timeMs: number, stored: import("./import_plan.js").Stored}} Preview When it began, by the node's clock.
+ */
 
 const PROGRESS_MS = 60000; // longer than any request
 const OFFER_MS = 5 * 60000; // long enough to look through the list
@@ -22,28 +26,68 @@ export function takeImportProgress() {
     return text;
 }
 
+/** @param {{key?: string, note?: import("./api.js").Note}} description */
+const storedKey = ({key, note}) => (note ? note.of : key) || "";
+
 /** The changes of one dialog, including those of attempts that stopped partway. */
 export class ImportJournal {
     constructor() {
         this.reversals = new Reversals();
+        this.operation = newOperationKey("import");
+        /** @type {Map<string, import("./note_state.js").State[]>} The states that it has sent, by stored key. */
+        this.sent = new Map();
     }
 
     /**
-     * Writes a batch of notes. A token that may not read them records nothing.
-     * @param {string} name @param {Write[]} notes
+     * Returns true if someone else has changed a note since the preview. The time of a write decides only for the
+     * notes that the preview has not read, because the clocks of nodes differ.
+     * @param {{key?: string, note?: import("./api.js").Note, written_ms?: number}} now @param {Preview} preview
      */
-    async write(name, notes) {
-        const stored = may("read", name) ? await readStates(name, notes) : [];
-        /** A write whose outcome is unknown is recorded too. @param {(index: number) => string} statusOf */
-        const record = statusOf => stored.forEach((before, i) => {
-            const {of, value, ends_ms: endsMs} = notes[i], after = stateOf(value, endsMs);
+    hasChanged(now, {timeMs, stored}) {
+        const key = storedKey(now), note = now.note || null;
 
-            if (!isSameState(before, after) && !NOT_WRITTEN.includes(statusOf(i)))
-                this.reversals.add({name, of}, before && stateOf(before.value, before.ends_ms), after,
-                                   (statusOf(i) || "UNKNOWN") !== "UNKNOWN");
+        if ((this.sent.get(key) || []).some(state => isInState(note, state)))
+            return false;
+        if (stored.notes.has(key))
+            return !isInState(note, stored.notes.get(key));
+        return exists(note) && (stored.complete || now.written_ms > timeMs);
+    }
+
+    /**
+     * Splits a batch into the notes to write and those to keep. A token that may not read them keeps none.
+     * @param {string} name @param {Write[]} batch @param {Preview} preview
+     */
+    async check(name, batch, preview) {
+        const keys = may("read", name) ? await describeKeys(name, batch) : [];
+        const result = {due: /** @type {(Write & {now?: any})[]} */ ([]), kept: /** @type {Write[]} */ ([])};
+
+        batch.forEach((write, i) => {
+            const now = keys[i], isKept = now && this.hasChanged(now, preview) &&
+                !isSameState(now.note || null, stateOf(write.value, write.ends_ms));
+
+            result[isKept ? "kept" : "due"].push({...write, now});
+        });
+        return result;
+    }
+
+    /**
+     * Writes the notes that check() has found due. A token that may not read them records nothing.
+     * @param {string} name @param {(Write & {now?: any})[]} due
+     */
+    write(name, due) {
+        const notes = due.map(({of, value, ends_ms}) => ({of, value, ends_ms}));
+        /** A write whose outcome is unknown is recorded too. @param {(index: number) => string} statusOf */
+        const record = statusOf => due.forEach(({of, value, ends_ms: endsMs, now}, i) => {
+            if (!now || NOT_WRITTEN.includes(statusOf(i)))
+                return;
+            const before = now.note ? stateOf(now.note.value, now.note.ends_ms) : null, after = stateOf(value, endsMs);
+
+            this.sent.set(storedKey(now), [...this.sent.get(storedKey(now)) || [], after]);
+            if (!isSameState(before, after))
+                this.reversals.add({name, of}, before, after, (statusOf(i) || "UNKNOWN") !== "UNKNOWN");
         });
 
-        return request("POST", `notes/${name}`, {}, {notes}).then(result => {
+        return request("POST", `notes/${name}`, {}, {notes}, {operation: this.operation}).then(result => {
             record(() => result.status);
             return result;
         }, error => {

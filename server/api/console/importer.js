@@ -1,4 +1,5 @@
 // The dialog that imports a list. The node parses the list again whenever the user changes a choice.
+import {request} from "./api.js";
 import {$, EXPIRIES, element, notify, openDialog, setOptions, setText, showError} from "./dom.js";
 import {EMPTY_PLAN, applyPlan, fetchPlan, readStored} from "./import_plan.js";
 import {columnLabel, field, showPlan} from "./import_preview.js";
@@ -20,6 +21,8 @@ let source = "";
 /** @type {Record<string, string>} The values of COLUMN_OPTIONS, such as "2,3". */
 let columns = {};
 let plan = EMPTY_PLAN;
+/** @type {import("./import_undo.js").Preview} What `plan` is based on. */
+let basis;
 let previewing = new AbortController();
 let lastPreview = Promise.resolve();
 
@@ -83,7 +86,7 @@ function show(next, isComplete = false) {
     COLUMN_OPTIONS.forEach(showColumnMenus);
     showMenu("sheet", plan.sheets.map((name, i) => [`${i + 1}`, name]));
     showMenu("from", plan.lists.map(name => [name, name]));
-    showPlan(plan, isComplete && !field("expiry").value, choose);
+    showPlan(plan, isComplete && !field("expiry").value, choose, source);
     // A refusal without buttons may be resolved in the fields. The question about encodings offers only a few.
     const choices = plan.refusal ? plan.refusal.choices : [];
     if (plan.sheets.length > 1 || choices.some(({option}) => option === "encoding") ||
@@ -95,6 +98,7 @@ function show(next, isComplete = false) {
 async function loadPlan(signal) {
     signal.throwIfAborted();
     const name = listName(), choices = readChoices();
+    const {time_ms: timeMs} = await request("POST", "keys", {}, {keys: []}, {signal});
     const stored = await readStored(name, field("replace").checked, signal);
     let next = await fetchPlan(name, source, stored, choices, signal);
 
@@ -104,6 +108,7 @@ async function loadPlan(signal) {
     else if (next.refusal && next.lists.length > 1 && !next.lists.includes(choices.from || name))
         next.refusal = {message: "the file has several lists: choose one with --from", choices: []};
     signal.throwIfAborted();
+    basis = {timeMs, stored};
     show(next, stored.complete);
     setText($(".question", dialog),
             stored.complete && stored.lines.length === 0 ? newListWarning(name) : caseWarning(name));
@@ -177,7 +182,7 @@ function setDisabled(disabled) {
 function submit(journal) {
     setDisabled(true);
     field("summary").scrollIntoView({block: "nearest"});
-    return applyPlan(listName(), plan, field("expiry").value || undefined, journal, progress => {
+    return applyPlan(listName(), {...plan, preview: basis}, field("expiry").value || undefined, journal, progress => {
         setText(field("summary"), progress);
         return dialog.open;
     }).finally(() => {

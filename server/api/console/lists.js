@@ -2,7 +2,7 @@
 import {list, listAll} from "./api.js";
 import {downloadForSpreadsheet, spreadsheetCell, spreadsheetCellOfBytes} from "./csv.js";
 import {$, confirmAction, notify, notifyWritten, plural, setText, showError} from "./dom.js";
-import {BulkUpdate} from "./note_writes.js";
+import {BulkUpdate, keptWarnings} from "./note_writes.js";
 
 /** @typedef {import("./api.js").Note} Note */
 
@@ -56,9 +56,8 @@ function prepareDeletion(notes, signal) {
             throw new Error(error === signal.reason ? `Stopped. Deleted ${progress()}`
                 : `Deleted at least ${progress()} ${error.message}`);
         });
-        notifyWritten(`Deleted ${plural(bulk.written, "note")}.` +
-                      (bulk.kept.length > 0 ? ` Kept ${plural(bulk.kept.length, "note")} that had changed since.` : ""),
-                      bulk);
+        notifyWritten(`Deleted ${plural(bulk.written, "note")}.`,
+                      {status: bulk.status, warnings: keptWarnings(bulk.kept)});
     };
 }
 

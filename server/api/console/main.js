@@ -3,7 +3,7 @@ import {loadActivity} from "./activity.js";
 import {nodeTimeMs, problemType, request, session} from "./api.js";
 import {loadBill} from "./bill.js";
 import {loadCounters} from "./counters.js";
-import {$, formatTime, onSubmit, refresh, setText, showError, urlOptions, warn} from "./dom.js";
+import {$, formatTime, onSubmit, refresh, setText, showError, urlOptions, warn, withdrawUndo} from "./dom.js";
 import {adaptToProxy, freepbxFacts} from "./freepbx.js";
 import {loadHistory} from "./history.js";
 import {takeImportProgress} from "./import_undo.js";
@@ -184,10 +184,14 @@ for (const type of ["hashchange", "refresh"])
 addEventListener("visibilitychange", () => (currentView().pollMs || isWaiting) && showView());
 for (const button of document.querySelectorAll(".refresh"))
     button.addEventListener("click", refresh);
-$("#warning button").onclick = () => warn("");
+$("#close-warning").onclick = () => warn("");
+$("#close-toast").onclick = withdrawUndo;
 addEventListener("hashchange", () => showError($("#switch-failure"), ""));
 onSubmit($("#sign-in form"), () => signIn($("#secret").value.trim()));
-$("#sign-out").onclick = () => signOut("");
+$("#sign-out").onclick = () => {
+    history.replaceState(null, "", location.pathname + location.search); // The next user starts at the overview.
+    signOut("");
+};
 adaptToProxy();
 session.onRejected = forgetToken;
 

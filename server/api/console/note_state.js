@@ -31,11 +31,15 @@ export const untilText = state => state.ends_ms ? `until ${formatTime(state.ends
 export const stateText = state => `“${state.value}”, ${untilText(state)}`;
 
 /**
+ * Returns what the node knows about each of these keys: KeyDescription in openapi.json.
+ * @param {string} name @param {{of?: string}[]} items
+ * @returns {Promise<{key?: string, note?: import("./api.js").Note, written_ms?: number}[]>}
+ */
+export const describeKeys = (name, items) =>
+    request("POST", "keys", {}, {name, keys: items.map(item => item.of || "")}).then(({keys}) => keys);
+
+/**
  * Returns the stored notes that writes with these keys would replace.
  * @param {string} name @param {{of?: string}[]} items @returns {Promise<State[]>}
  */
-export async function readStates(name, items) {
-    const {keys} = await request("POST", "keys", {}, {name, keys: items.map(item => item.of || "")});
-
-    return keys.map((/** @type {{note?: State}} */ key) => key.note || null);
-}
+export const readStates = (name, items) => describeKeys(name, items).then(keys => keys.map(key => key.note || null));

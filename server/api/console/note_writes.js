@@ -1,6 +1,7 @@
 // Conditional writes of notes. A write succeeds only while the note is in the state that the user has seen, so that a
 // colleague's change is not lost.
-import {ApiError, batches, may, problemType, request, writePath} from "./api.js";
+import {ApiError, batches, may, newOperationKey, problemType, request, writePath} from "./api.js";
+import {plural} from "./dom.js";
 import {isInState, isSameState, readStates, stateOf, stateText} from "./note_state.js";
 
 /**
@@ -72,10 +73,18 @@ export async function putNote(note, expected) {
 /** Returns true for an error of putNote() that has the stored state. @param {unknown} error */
 export const isConflict = error => error instanceof ApiError && "stored" in error.problem;
 
-/** Updates many notes, and skips those that have changed. After an error, run() continues where it stopped. */
+/**
+ * Returns the warnings for notifyWritten() that name the notes which an action has left alone.
+ * @param {import("./api.js").Item[]} notes @param {string} noun @param {string} reason
+ */
+export const keptWarnings = (notes, noun = "note", reason = "had changed since") => notes.length === 0 ? []
+    : [{message: `Kept ${plural(notes.length, noun)} that ${reason}: ${
+        notes.map(note => note.of || note.name).join(", ")}`}];
+
+/** Updates many notes as one operation, and skips those that have changed. After an error, run() continues. */
 export class BulkUpdate {
-    /** @param {Update[]} updates At most one for each note. */
-    constructor(updates) {
+    /** @param {Update[]} updates At most one for each note. @param {"undo"} [kind] */
+    constructor(updates, kind) {
         const names = new Set(updates.map(update => update.name));
 
         // An update's JSON is longer than that of its write, so each batch fits into a request.
@@ -84,14 +93,16 @@ export class BulkUpdate {
         this.sent = new Set();
         /** Counts the notes that run() has changed. Those that were already in their new state are not included. */
         this.written = 0;
-        /** @type {State[]} The stored states of the notes that were skipped. */
+        /** @type {(Update & {stored: State})[]} The updates that were skipped. */
         this.kept = [];
         this.status = "FINAL";
+        this.operation = newOperationKey(kind);
     }
 
     /** Returns false if a note has changed since it was read. @param {string} name @param {object[]} notes */
     async write(name, notes) {
-        const response = await request("POST", writePath("notes", name), {}, {notes}).catch(error => {
+        const {operation} = this;
+        const response = await request("POST", writePath("notes", name), {}, {notes}, {operation}).catch(error => {
             const {results} = error.problem;
 
             if (!results || results.some((/** @type {any} */ each) => each.error && each.type !== "value_mismatch"))
@@ -118,7 +129,7 @@ export class BulkUpdate {
             ? batch.map((update, i) => due.has(update) ? update.to : stored[i]) : await readStates(name, batch);
         batch.forEach((update, i) => {
             if (!isInState(stored[i], update.to))
-                this.kept.push(stored[i]);
+                this.kept.push({...update, stored: stored[i]});
             else if (this.sent.has(update))
                 this.written++;
         });

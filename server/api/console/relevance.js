@@ -1,8 +1,8 @@
 // Hides the tabs and panels for which the token has no right. Such an element lists the rights that make it useful, as
 // in data-needs="read:note write:note". A hidden page still opens by its URL.
 //
-// A right is granted on a name, whatever is stored under it, so a name counts as every kind. The exceptions are the
-// names whose use Tally itself defines. What is stored under one of those may add a kind, but never removes one.
+// A right is granted on a name, whatever is stored under it. A name counts as the kinds that are stored under it, and as
+// those that Tally itself defines for it. A pattern, and a name without either, count as every kind.
 import {listAll, request, session} from "./api.js";
 import {LABELS_LIST} from "./labels.js";
 import {MANUAL_LOCK_NOTE} from "./locks.js";
@@ -48,8 +48,8 @@ async function fetchUses() {
 async function knownUses() {
     const read = namesWith("read");
 
-    // Any other name shows all tabs, and the listings of a pattern may be long.
-    if (read.length === 0 || !read.every(isOfRules))
+    // A pattern shows all tabs, and its listings may be long.
+    if (read.length === 0 || read.some(name => name.endsWith("*")))
         return USES_OF_RULES;
     return fetchUses().then(uses => [...USES_OF_RULES, ...uses], () => []);
 }
@@ -63,17 +63,27 @@ export function showRelevant(need) {
         each.classList.remove("irrelevant");
 }
 
+/** @param {string} name @param {string} right @param {Use[]} uses */
+function kindsOf(name, right, uses) {
+    const kinds = uses.filter(([used]) => used === name).map(([, kind]) => kind);
+
+    if (kinds.length === 0)
+        return KINDS;
+    if (isOfRules(name))
+        return kinds;
+    // The token can store what is missing, such as a switch that has expired, or the first credit of a quota.
+    return right === "write" && !kinds.includes("note") ? [...kinds, "note", "switch"]
+        : right === "correct" && !kinds.includes("note") ? [...kinds, "quota"] : kinds;
+}
+
 /** @param {boolean} seesNodes The token has the right nodes = read. */
 export async function hideIrrelevant(seesNodes) {
     const uses = await knownUses(), rights = new Set(seesNodes ? ["read:node"] : []);
 
     for (const right of /** @type {const} */ (["read", "write", "correct", "history"]))
-        for (const name of namesWith(right)) {
-            const kinds = uses.filter(([used]) => used === name).map(([, kind]) => kind);
-
-            for (const kind of isOfRules(name) && kinds.length > 0 ? kinds : KINDS)
+        for (const name of namesWith(right))
+            for (const kind of kindsOf(name, right, uses))
                 rights.add(`${right}:${kind}`);
-        }
     for (const each of document.querySelectorAll("[data-needs]"))
         each.classList.toggle("irrelevant", !each.getAttribute("data-needs").split(" ").some(need => rights.has(need)));
 }

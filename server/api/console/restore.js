@@ -1,10 +1,11 @@
 // Undoes changes to notes. A note gets its earlier value and expiry time back, but only while it is in the state that
 // the change left, so that a colleague's later work is not lost.
+import {sentence} from "./api.js";
 import {$, confirmAction, describe, element, notifyWritten, offerUndo, plural, setText, showError} from "./dom.js";
 import {LABELS_LIST} from "./labels.js";
 import {untilClosed} from "./lists.js";
 import {exists, isInState, isSameState, stateOf, stateText, untilText} from "./note_state.js";
-import {BulkUpdate} from "./note_writes.js";
+import {BulkUpdate, keptWarnings} from "./note_writes.js";
 
 /**
  * @typedef {import("./note_state.js").State} State
@@ -46,15 +47,14 @@ export class Reversals {
  * @returns {(onProgress: (text: string) => void) => Promise<void>} `onProgress` stops the undo by throwing.
  */
 export function prepareUndo(updates, origin = "") {
-    const bulk = new BulkUpdate([...updates].reverse());
+    const bulk = new BulkUpdate([...updates].reverse(), "undo");
     const noun = updates.every(update => update.name === LABELS_LIST) ? "label" : "note";
 
     return async onProgress => {
         await bulk.run(() => onProgress(`Took back ${plural(bulk.written, "change")} so far.`));
-        notifyWritten([bulk.written > 0 ? `Took back ${plural(bulk.written, "change")}${origin}.`
-                           : "There was nothing to take back.",
-                       bulk.kept.length > 0 && `Kept ${plural(bulk.kept.length, noun)} that had changed since.`,
-        ].filter(Boolean).join(" "), bulk);
+        notifyWritten(bulk.written > 0 ? `Took back ${plural(bulk.written, "change")}${origin}.`
+                          : "There was nothing to take back.",
+                      {status: bulk.status, warnings: keptWarnings([...bulk.kept].reverse(), noun)});
     };
 }
 
@@ -69,7 +69,7 @@ function prepareRestore(update, button) {
         if (bulk.kept.length === 0)
             return notifyWritten(bulk.written > 0 ? `Restored ${describe(update)}.`
                 : `Nothing was changed: ${describe(update)} is already as it was before.`, bulk);
-        const [stored] = bulk.kept;
+        const [{stored}] = bulk.kept;
 
         bulk = new BulkUpdate([{...update, from: [stored]}]);
         throw new Error(`Not restored: it has since been ${stored ? `set to ${stateText(stored)}` : "deleted"}. ` +
@@ -107,10 +107,7 @@ export function confirmRestore(event) {
                   prepareRestore({name, of, from: [stateAfter(event)], to}, "Restore"));
 }
 
-/**
- * The log does not distinguish an import from the edits just before and after it, so both ends are named.
- * @param {Update[]} updates
- */
+/** @param {Update[]} updates */
 function countAndName(updates) {
     const keys = updates.map(update => update.of);
     const named = keys.length > 2 * KEYS_NAMED ? [...keys.slice(0, KEYS_NAMED), "…", ...keys.slice(-KEYS_NAMED)] : keys;
@@ -118,15 +115,14 @@ function countAndName(updates) {
     return `${plural(keys.length, "note")} (${named.join(", ")})`;
 }
 
-/** Says in the confirmation what undoing a run will do. @param {Update[]} known @param {Update[]} unknown */
+/** Says in the confirmation what undoing an operation will do. @param {Update[]} known @param {Update[]} unknown */
 function showUndoPlan(known, unknown) {
     const restored = known.filter(({to}) => exists(to)), deleted = known.filter(({to}) => !exists(to));
     const effects = [restored.length > 0 && `restores ${countAndName(restored)}`,
                      deleted.length > 0 && `deletes ${countAndName(deleted)}`].filter(Boolean);
 
     setText($("#confirm-text"), [
-        known.length > 0 ? `This ${effects.join(", and ")}. The row includes any edits made within a minute of an ` +
-            "import. Notes that have changed since stay as they are."
+        known.length > 0 ? `This ${effects.join(", and ")}. Notes that have changed since stay as they are.`
             : unknown.length === 0 && "There is nothing to undo: these changes have left every note as it was.",
         unknown.length > 0 && `The log no longer has the earlier state of ${countAndName(unknown)}, which ` +
             "cannot be restored.",
@@ -138,11 +134,12 @@ function showUndoPlan(known, unknown) {
 }
 
 /**
- * Gives each note of a run of changes the state that it had before the run.
- * @param {string} name @param {(signal: AbortSignal) => AsyncGenerator<LogEvent>} readRun Yields them, newest first.
+ * Gives each note that an operation has changed the state that it had before.
+ * @param {string} name
+ * @param {(signal: AbortSignal) => AsyncGenerator<{events: LogEvent[], warnings?: {message: string}[]}>} readPages
  */
-export async function confirmUndoRun(name, readRun) {
-    const signal = untilClosed(), events = [], reversals = new Reversals();
+export async function confirmUndoOperation(name, readPages) {
+    const signal = untilClosed(), reversals = new Reversals(), remarks = new Set();
     let undo = prepareUndo([]);
 
     confirmAction("Undo", `these changes to ${name}`, "Reading the log…", () => undo(progress => {
@@ -151,16 +148,17 @@ export async function confirmUndoRun(name, readRun) {
     }));
     $("#confirm-submit").disabled = true;
     try {
-        for await (const event of readRun(signal))
-            events.push(event);
+        for await (const {events, warnings = []} of readPages(signal)) {
+            events.forEach(event => reversals.add(event, stateBefore(event), stateAfter(event)));
+            warnings.forEach(warning => remarks.add(sentence(warning.message)));
+        }
         signal.throwIfAborted();
     } catch (error) {
         if (!signal.aborted)
             showError($("#confirm"), error);
         return;
     }
-    for (const event of events.reverse())
-        reversals.add(event, stateBefore(event), stateAfter(event));
+    $("#confirm-details").append(...[...remarks].map(text => element("p", {className: "banner"}, text)));
     const updates = reversals.list(), known = updates.filter(({to}) => to !== undefined);
 
     undo = prepareUndo(known);

@@ -1,5 +1,5 @@
 // Listings with a filter, a search field and paging, as the views of counters, notes and quotas have.
-import {list, listAll, session} from "./api.js";
+import {list, listAll, noneText, session} from "./api.js";
 import {$, focusRow, plural, refresh, renderRows, setOptions, setText} from "./dom.js";
 
 const PAGE_ROWS = 50;
@@ -139,7 +139,7 @@ export class SearchView extends SearchForm {
         renderRows(this.section, items.slice(0, count), this.createRow);
         this.more.hidden = items.length === count;
         const remark = remarkOn(items);
-        const found = count === 0 ? (text ? `Nothing matches “${text}”.` : `There are no ${this.route}.`)
+        const found = count === 0 ? (text ? `Nothing matches “${text}”.` : noneText(this.route))
             : (this.more.hidden ? "" : "The first ") + plural(count, this.route.slice(0, -1)) + (remark && ".");
         setText(summary, readable ? `${found} ${remark}`.trim() : `Your token may not read ${this.route}.`);
     }

@@ -6,7 +6,7 @@ import {gapsIn} from "./history_series.js";
  * @typedef {import("./today.js").Today} Today
  * @typedef {{name: string, now: number, max?: number, today?: import("./today.js").LimitToday,
  *            hours?: {peak: number, full: boolean, unknown: boolean}[], isApproximate?: boolean,
- *            isInterrupted?: boolean}} Trunk
+ *            isInterrupted?: boolean, keyed?: boolean, denied?: number}} Trunk
  */
 
 const HOUR_MS = 3600000, DAY_HOURS = 24;
@@ -45,7 +45,8 @@ export function isBookkeeping(name, {limits}) {
 
 /**
  * Combines the limits that the node knows now with those in its log, fullest first.
- * @param {{name: string, keyed: boolean, max: number | null, in_use: number}[]} current @param {Today} today
+ * @param {{name: string, keyed: boolean, max: number | null, in_use: number, denied_today: number}[]} current
+ * @param {Today} today
  */
 export function trunksOf(current, {limits, report}) {
     /** @type {Map<string, Trunk>} */
@@ -54,22 +55,23 @@ export function trunksOf(current, {limits, report}) {
     /** @param {Trunk} trunk */
     const fullness = ({now, max, today}) => max ? Math.max(now, today ? today.peak : 0) / max : 0;
 
-    for (const {name, keyed, max, in_use: now} of current) {
+    for (const {name, keyed, max, in_use: now, denied_today: denied} of current) {
         const logged = trunks.get(name);
-        trunks.set(name, {...logged, name, now, max: keyed ? undefined : max || logged && logged.max});
+        trunks.set(name, {...logged, name, now, keyed, denied, max: keyed ? undefined : max || logged && logged.max});
     }
     return [...trunks.values()].sort((a, b) => fullness(b) - fullness(a) || (a.name < b.name ? -1 : 1));
 }
 
 /** @param {Trunk} trunk */
-function todayText({now, max, today, isApproximate, isInterrupted}) {
+function todayText({now, max, keyed, denied, today, isApproximate, isInterrupted}) {
     const {calls, peak, full_seconds: seconds} = today;
     const span = isInterrupted ? "an unknown time" : `${isApproximate ? "about " : ""}${formatSpan(1000 * seconds)}`;
 
     // The summary may be older than the calls in progress.
     return calls === 0 && peak === 0 && now === 0 ? "No calls today"
         : `Today: ${plural(calls, "call")}, peak ${Math.max(peak, now).toLocaleString()}` +
-          (seconds > 0 ? `, full for ${span}` : max && now < max ? ", never full" : "");
+          (keyed ? ` over all keys${denied > 0 ? `, ${denied.toLocaleString()} denied because a key was full` : ""}`
+              : seconds > 0 ? `, full for ${span}` : max && now < max ? ", never full" : "");
 }
 
 /** @param {Trunk} trunk */

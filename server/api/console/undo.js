@@ -17,7 +17,7 @@ import {targetOf} from "./quota_totals.js";
 const undoReason = ({id}) => `undo of ${id.slice(0, 8)}`;
 
 /** @param {string} text A correction's token and reason. */
-export const isReversal = text => /: undo\b/.test(text);
+export const isReversal = text => /: undo( of [0-9a-f]{8})?$/.test(text);
 
 /** Returns true for a correction with which the console has set a total to 0. @param {string} text Its reason. */
 export const isReset = text => /: (reset|check-out|set to 0)$/.test(text);
@@ -63,9 +63,9 @@ export function withoutUndone(rows) {
     return rows.filter(row => !omitted.has(row));
 }
 
-/** Returns true for the reversal of a check-out's correction. @param {LogEvent} event @param {LogEvent[]} events */
-export const undoesCheckOut = ({text = ""}, events) =>
-    isReversal(text) && events.some(each => isCheckOut(each.text || "") && text.endsWith(undoReason(each)));
+/** Returns true for the reversal of a reset or a check-out. @param {LogEvent} event @param {LogEvent[]} events */
+export const undoesReset = ({text = ""}, events) =>
+    isReversal(text) && events.some(each => isReset(each.text || "") && text.endsWith(undoReason(each)));
 
 /** A quota's correction ends with its period. Undoing it later would change the next one. @param {Correction} each */
 export const isInEffect = each => (each.ends_ms || Infinity) > nodeTimeMs();

@@ -35,6 +35,7 @@ class DeskPages(HotelConsoleTest):
         self.assertNotIn("falls", self.texts("#phone-balances")[0])
         self.check_both_layouts("fraud-lock")
         self.switch_to("anna")
+        self.go("phone?of=302")
         self.wait_text("#phone-lock-advice", "click Unlock")
         self.click("#phone-unlock")
         self.confirm("change its password")
@@ -81,7 +82,7 @@ class DeskPages(HotelConsoleTest):
         self.clock.set(self.clock.now() + 120)
         self.assertEqual(self.notes("night"), {})
         self.visit("overview", secret="secret-of-lists")
-        self.wait_rows("nav a", "Overview", "Phones", "Counters", "Votes", "Lists", "Switches", "Limits", "Quotas")
+        self.wait_rows("nav a", "Overview", "Counters", "Votes", "Lists", "Switches")
 
     def test_denied_today_counts_each_call_that_the_rules_refuse_once(self):
         rules = CAPPED | {"BARRED": "barred", "FRAUD_CAP": "2,for=1h"}

@@ -41,7 +41,7 @@ class Labels(HotelConsoleTest):
         self.wait_closed()
         self.put(LABELS, "Cleo", of="302")
         self.click("#undo")
-        self.wait_text("#notice", "Kept 1 label that had changed since.")
+        self.wait_text("#warning", "Kept 1 label that had changed since: 302.")
 
     def test_labels_are_edited_and_imported_and_stay_text(self):
         self.talk(3)

@@ -181,7 +181,8 @@ class Mistakes(SupervisorTest):
         notes = [{"of": f"key-{i}", "value": f"value-{i}"} for i in range(300)]
         self.ask(200, "POST", "/v1/notes/blacklist", {"notes": notes})
         self.put("night", "on")
-        self.ask(200, "POST", "/v1/notes/blacklist", {"notes": [{**note, "value": ""} for note in notes]})
+        self.ask(200, "POST", "/v1/notes/blacklist", {"notes": [{**note, "value": ""} for note in notes]},
+                 headers={"Tally-Operation": "1"})
         self.put("night", "off")
         self.put("blacklist/key-7", "newer")
         self.visit("activity", DESKTOP)
@@ -193,14 +194,15 @@ class Mistakes(SupervisorTest):
         self.check_both_layouts("activity-run")
         self.click('[aria-label="Undo all in blacklist"]')
         self.confirm("restores 300 notes")
-        self.wait_text("#notice", "Took back 299 changes. Kept 1 note that had changed since.")
+        self.wait_text("#warning", "Took back 299 changes.\nKept 1 note that had changed since: key-7.")
         self.assertEqual(self.values("blacklist"), {note["of"]: note["value"] for note in notes} | {"key-7": "newer"})
 
-    def test_undo_all_restores_the_values_from_before_a_run_that_changed_them_several_times(self):
-        def write(**values):
-            self.ask(200, "POST", "/v1/notes/list", {"notes": [{"of": of, "value": values[of]} for of in values]})
+    def test_undo_all_restores_the_values_from_before_an_operation_that_changed_them_several_times(self):
+        def write(operation="wrong", **values):
+            self.ask(200, "POST", "/v1/notes/list", {"notes": [{"of": of, "value": values[of]} for of in values]},
+                     headers={"Tally-Operation": operation})
 
-        write(deleted="1", edited="1", replaced="1", readded="1")
+        write("first", deleted="1", edited="1", replaced="1", readded="1")
         self.put("night", "on")
         write(edited="2", readded="")
         for _ in range(2):

@@ -4,6 +4,7 @@ import json
 
 from support.console import ENTER, MONDAY, SupervisorTest
 from support.http_api import wait_serving
+from support.limit_callers import LimitCall
 from support.shifted_clock import DAY, HOUR
 
 
@@ -56,6 +57,12 @@ class Numbers(SupervisorTest):
         self.wait("#bill-gaps", lambda texts: texts == ["The log has nothing from this time."])
         self.fill('#bill-view [name="name"]', "typo" + ENTER)
         self.wait_text("#bill-view .summary", "no usage of typo in January 2027")
+
+    def test_a_limit_with_keys_says_that_one_was_full(self):
+        self.addCleanup(LimitCall(self.server, "lines=1", "of=201").end)
+        LimitCall(self.server, "lines=1", "of=201").end()
+        self.visit("overview")
+        self.wait_text("#trunks", "Today: 1 call, peak 1 over all keys, 1 denied because a key was full")
 
     def test_the_first_page_shows_the_day_after_a_restart_and_current_values_without_history(self):
         self.dial("tickets", "by=500")

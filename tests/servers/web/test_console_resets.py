@@ -70,7 +70,7 @@ class Resets(SupervisorTest):
         self.confirm("Afterwards")
         self.assertEqual((self.use("max=5", "per=month"), self.totals()[0]["amount"]), ("DENIED", 5))
         self.assertEqual(self.bill(), (5, 0))
-        self.wait_text(".change", "Took back 3")
+        self.wait_text(".change", "Restored usage of 3")
 
     def test_two_simultaneous_resets_give_no_credit_and_a_row_at_zero_can_be_removed(self):
         self.use("by=2", "max=2", "per=month")

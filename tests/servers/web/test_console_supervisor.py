@@ -192,7 +192,7 @@ class Supervisor(SupervisorTest):
         self.wait_text("#warning", "This created the quota")
         call(self.server, "prepaid", ["5"], env={"agi_callerid": "2010"})
         self.assertEqual(self.credit("2010"), "-55")
-        self.click("#warning button")
+        self.click("#close-warning")
 
         for typed, key, caller, found in (("030 1234567", "49301234567", "+49301234567", "Nothing matches"),
                                           ("+49 40 7654321", "49407654321", "0407654321", "Nothing matches"),
@@ -357,7 +357,7 @@ class Supervisor(SupervisorTest):
         self.window.act('[name="what"] [value="all"]', "click")
         self.wait_text(".summary", "5 events")
         rows = [line.split("\t") for line in self.download("#activity-download").decode("utf-16").splitlines()[1:]]
-        self.assertEqual([row[-1] for row in rows[:4]], ['"\'@SUM(A1)"', '""', f'"anna: {HOSTILE}"', '"\'=1+1"'])
+        self.assertEqual([row[-2] for row in rows[:4]], ['"\'@SUM(A1)"', '""', f'"anna: {HOSTILE}"', '"\'=1+1"'])
         self.assertEqual(rows[3][5], '"\'=2+2"')
 
         self.click('[href="#counters"]')

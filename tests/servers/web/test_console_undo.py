@@ -44,6 +44,11 @@ class Undo(SupervisorTest):
         self.search_activity("receipt 1042")
         self.assertEqual((self.texts("#activity-view .actions"), self.credit()), (["Undone"], 90))
 
+    def test_a_reason_that_begins_with_undo_makes_no_reversal(self):
+        self.correct(-10, "undo the damage", "1")
+        self.visit("activity")
+        self.wait_text(".change", "Added credit of 10")
+
     def test_an_undo_with_a_random_or_expired_key_is_found_in_the_log(self):
         self.correct(-60, "receipt 1", "1")
         self.correct(60, "undo", "console:1-2-3-4")  # as version 0.5.0 logged it
@@ -109,10 +114,10 @@ class Undo(SupervisorTest):
         self.put("blacklist/0305550104", "after the preview")
         before = self.values("blacklist")
         self.click("#import-submit")
-        self.wait_text("#notice", "Imported 5 notes into blacklist, and deleted 1.")
+        self.wait_text("#warning", "Imported 4 notes into blacklist, and deleted 1.")
         self.put("blacklist/0305550105", "after the import")
         self.click("#undo")
-        self.wait_text("#notice", "Took back 4 changes of the import. Kept 1 note that had changed since.")
+        self.wait_text("#warning", "3 changes of the import.\nKept 1 note that had changed since: ")
         self.assertEqual(self.values("blacklist"), before | {"49305550105": "after the import"})
         self.assertEqual(self.notes("blacklist")["49305550101"]["ends_ms"], expiry)
 
@@ -135,7 +140,8 @@ class Undo(SupervisorTest):
     def test_activity_deletes_added_notes_and_restores_replaced_ones(self):
         self.put("list/a", "old")
         self.put("night", "on")
-        self.ask(200, "POST", "/v1/notes/list", {"notes": [{"of": key, "value": "new"} for key in "abcde"]})
+        self.ask(200, "POST", "/v1/notes/list", {"notes": [{"of": key, "value": "new"} for key in "abcde"]},
+                 headers={"Tally-Operation": "1"})
         self.visit("activity")
         self.click(".run summary")
         self.click('[aria-label="Undo all in list"]')
@@ -144,11 +150,12 @@ class Undo(SupervisorTest):
         self.confirm("restores 1 note (a)")
         self.assertEqual(self.values("list"), {"a": "old", "b": "newer"})
 
-    def test_activity_names_a_note_that_was_added_right_after_an_import_before_it_deletes_it(self):
-        self.ask(200, "POST", "/v1/notes/list", {"notes": [{"of": key, "value": "new"} for key in "abcdefgh"]})
+    def test_activity_keeps_a_note_that_was_added_right_after_an_import(self):
+        self.ask(200, "POST", "/v1/notes/list", {"notes": [{"of": key, "value": "new"} for key in "abcdefgh"]},
+                 headers={"Tally-Operation": "1"})
         self.put("list/typed", "by hand")
         self.visit("activity")
         self.click(".run summary")
         self.click('[aria-label="Undo all in list"]')
-        self.confirm("(a, b, c, …, g, h, typed). The row includes any edits")
-        self.assertEqual(self.values("list"), {})
+        self.confirm("deletes 8 notes (a, b, c, …, f, g, h).")
+        self.assertEqual(self.values("list"), {"typed": "by hand"})
