@@ -13,7 +13,7 @@
  * sent later, once a write has completed. */
 typedef json_t *control_handler_fn(const struct control_view *view, const json_t *json);
 
-enum { CONTROL_MEMBERS_MAX = 10 };
+enum { CONTROL_MEMBERS_MAX = 14 };
 
 struct control_request {
     const char *name; /* the value of the request's "do" member */

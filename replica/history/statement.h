@@ -8,6 +8,7 @@
 struct statement {
     struct statement_item **items;
     size_t count, capacity;
+    bool has_corrected; /* One of the calls is corrected. */
 };
 
 /* Adds a copy of a quota's event; events must come in log order. A withdrawal removes its

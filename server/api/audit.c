@@ -29,6 +29,9 @@ enum change {
     UNDO_CHECK_OUT,
     REMOVE_PHONE,
     CORRECT_LABEL,
+    ADD_CALL,
+    CORRECT_CALL,
+    UNDO_CALL,
     CHANGES
 };
 static const char *const change_names[CHANGES] = {[REMEMBER] = "remember",
@@ -47,7 +50,10 @@ static const char *const change_names[CHANGES] = {[REMEMBER] = "remember",
                                                   [CHECK_OUT] = "check-out",
                                                   [UNDO_CHECK_OUT] = "undo-check-out",
                                                   [REMOVE_PHONE] = "remove-phone",
-                                                  [CORRECT_LABEL] = "correct-label"};
+                                                  [CORRECT_LABEL] = "correct-label",
+                                                  [ADD_CALL] = "add-call",
+                                                  [CORRECT_CALL] = "correct-call",
+                                                  [UNDO_CALL] = "undo-call"};
 
 enum outcome { NOT_DONE, DONE, NOT_FOUND, UNKNOWN, OUTCOMES };
 static const char *const outcome_notes[OUTCOMES] = {
@@ -82,7 +88,7 @@ static enum outcome outcome_of(const json_t *result)
         return UNKNOWN;
     if (!json_is_object(result) || json_object_get(result, "error") != NULL)
         return NOT_DONE;
-    /* A response with "log" only asks for the review of a check-out. */
+    /* A response with "log" only asks the history process for a review or a plan. */
     if (json_is_false(json_object_get(result, "changed")) ||
         json_object_get(result, "log") != NULL)
         return NOT_DONE;
@@ -91,7 +97,10 @@ static enum outcome outcome_of(const json_t *result)
 
 static const char *key_member(enum change change)
 {
-    return change >= LOCK ? "phone" : change >= PRICE ? "route" : "of";
+    return change >= CORRECT_CALL ? "key"
+           : change >= LOCK       ? "phone"
+           : change >= PRICE      ? "route"
+                                  : "of";
 }
 
 /* A key is written as a JSON string in ASCII, so that it can neither imitate the rest of

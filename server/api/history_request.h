@@ -14,6 +14,13 @@ enum err history_request_open_queue(struct job_queue *queue, const struct conf *
 json_t *history_request_next(const json_t *call, const json_t *labels);
 /* If `response` is such a page, this adds it to *labels, which starts as NULL, and returns true. */
 bool history_request_add_labels(json_t **labels, json_t *response);
+
+/* A query of calls also needs their corrections, which follow the authorization in pages. Pass each of
+ * these responses to the first function, which collects them in *node. While that returns true, send
+ * the request that the second returns. Then *node, unless it is NULL, stands for the last response. The
+ * caller releases *node. */
+bool history_request_add_corrections(json_t **node, const json_t *call, json_t *response);
+json_t *history_request_next_corrections(const json_t *call, const json_t *node);
 /* Starts the job and suspends the connection, or fails the request. `node` is the state
  * process's response. */
 void history_request_start(struct job_queue *queue, struct queued_job *request,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/billing/call_change.h"
 #include "replica/output/json_get.h"
 #include "replica/output/json_text.h"
 #include "server/history/bill_response.h"
@@ -91,10 +92,22 @@ static json_t *run_with_labels(struct history_context *c, const json_t *labels)
     return history_context_read_failed(c, ERR_MEMORY);
 }
 
+/* The state process has checked the options of a correction. */
+static json_t *plan_correction(struct history_context *c, const json_t *change)
+{
+    const struct history_node node = history_context_node(c);
+    json_t *plan =
+        call_change_plan(history_context_selection(c).options.host, &node, change);
+
+    return plan != NULL ? plan : history_context_read_failed(c, ERR_IO);
+}
+
 static json_t *respond(struct history_context *c, const json_t *job)
 {
     const json_t *labels = json_object_get(job, "labels");
 
+    if (json_object_get(c->node, "change") != NULL)
+        return plan_correction(c, json_object_get(c->node, "change"));
     if (!history_query_parse(&c->query, json_object_get(job, "options"),
                              (unsigned)json_get_unsigned(c->node, "country"),
                              json_get_unsigned(c->node, "time_ms"), c->error)) {

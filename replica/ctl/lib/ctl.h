@@ -71,7 +71,7 @@ struct ctl_command {
     bool has_verb_options;
     /* The options specific to this command, besides those of all commands and those
      * selected by has_verb_options. Terminated by an empty entry. */
-    struct ctl_option_help option[16];
+    struct ctl_option_help option[20];
     /* Per-option placeholder for the value in the help. NULL selects the default from
      * ctl_option_rows. */
     const char *value_name[CTL_OPTIONS];

@@ -51,7 +51,7 @@ enum err node_end_old_segment(struct node *node, uint64_t wall_ms)
     return err == ERR_OK ? wal_sync(node->wal) : err;
 }
 
-/* A label must outlast its calls, or bills would give those to the next user. The log may be older than
+/* A label or a correction must outlast its calls, or bills would change. The log may be older than
  * keep-time, and a peer's may be older than this node's, so both times must have passed. */
 void node_expire_former_labels(struct node *node)
 {

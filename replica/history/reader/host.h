@@ -2,8 +2,10 @@
  * it, which is tallyctl or the history process of the HTTP API. */
 #ifndef REPLICA_HISTORY_READER_HOST_H
 #define REPLICA_HISTORY_READER_HOST_H
+#include <jansson.h>
 #include <limits.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "replica/engine/block/crypto.h"
 
@@ -21,6 +23,9 @@ struct history_host {
     /* Gets the node's public key. Returns false if it is unknown. */
     bool (*find_key)(void *arg, struct public_key *key);
     unsigned muted; /* the problems for which `report` is not called */
+    /* Returns a new array with the corrections of a range's calls, as call_corrections_new() takes it, or
+     * NULL after reporting why it cannot. Without this function, calls are read as they were counted. */
+    json_t *(*find_corrections)(void *arg, uint64_t since_ms, uint64_t until_ms);
 };
 
 /* Formats a message, and reports it as HISTORY_PROBLEM_ERROR. */

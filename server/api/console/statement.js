@@ -2,6 +2,7 @@
 // #phone?of=302&name=prepaid&month=2026-11 or #phone?of=302&stay=last.
 import {HISTORY_TIMEOUT_MS, mayHistory, request} from "./api.js";
 import {isMonth, monthBefore, monthOptions, monthText} from "./billing.js";
+import {offerCorrections} from "./call_corrections.js";
 import {hideOutdatedAmounts, loadOpenStay, showCurrentAmounts} from "./current_amounts.js";
 import {$, element, notify, plural, refresh, setOptions, showError, urlOptions, viewUrl} from "./dom.js";
 import {hideLastStay, hideOutdatedStay, loadLastStay} from "./last_stay.js";
@@ -113,6 +114,7 @@ async function showSheet(phone, choice, signal) {
     fields.period.hidden = true;
     sheet.replaceChildren(choice.stay ? staySheet(statement, phone)
         : monthSheet(statement, choice, phone, fields.period));
+    offerCorrections(sheet, choice);
     $("#statement-print").disabled = $("#statement-download").disabled = false;
     $("#statement-download").onclick = () => (choice.stay ? downloadStay : downloadStatement)(statement, choice);
     await showAmounts(phone, choice, statement, signal);

@@ -409,6 +409,15 @@ class Json(Cluster):
         for command in "bill", "bill --of 304 --by call", "stays 303":
             self.ask(command.split()[0], node, *command.split(), "--prices")
 
+    def ask_for_corrections(self, node):
+        node.ctl("credit", "310", "--minutes", "5", "--force")
+        for quota in ("minutes", "per=month"), ("prepaid",):
+            run(AGICALL, node.url("count"), *quota, "of=310", "call-details=42//call.4")
+        key = json.loads(node.ctl("--json", "statement", "prepaid", "--of", "310").stdout.splitlines()[0])["key"]
+        for command in (f"call {key} --waive --reason complaint", "bill --of 310 --by call",
+                        "statement minutes --of 310", "call --add --of 311 --answered 2026-01-01 --seconds 5"):
+            self.ask(command.split()[0], node, *command.split())
+
     def ask_for_gaps(self):
         node = JoiningNode(os.path.join(self.folder, "crashed"), "pbx", "127.0.0.1", free_port(4))
         self.nodes.append(node)
@@ -466,6 +475,7 @@ class Json(Cluster):
                                   scripts=f"[etcd]\nendpoint = http://127.0.0.1:{free_port()}\n")
         self.ask_for_counters(node)
         self.ask_for_prices(node)
+        self.ask_for_corrections(node)
         self.ask_for_gaps()
         self.ask_for_files(node)
         foreign = "1-0000000000000000"

@@ -6,7 +6,7 @@ from support.recorded_gaps import dismiss, gaps, run_commands
 from support.shifted_clock import HOUR
 from support.timed_nodes import wait_in_sync
 
-ONLY_UNLISTED = "Bill only the calls that tallyctl statement does not list"
+ONLY_UNLISTED = "That refuses a call which the bill has"
 
 
 class Advice(MergeTest):

@@ -62,7 +62,7 @@ class Reinstalled(RestoredMemberTest):
         self.assertIn(lost.call_id, run_commands(self.branch, gaps(self.branch, "restore")[0])[0].stdout)
         self.assert_downtime(self.last_call, self.clock.now())
         for overlapping in gaps(self.branch):
-            self.assertIn("Another gap can have the same call, so bill each call once", overlapping["remedy"])
+            self.assertIn("That refuses a call which the bill has", overlapping["remedy"])
 
     def test_a_test_call_leaves_a_gap_for_its_counter_alone(self):
         call(self.reinstall(), "count", ["hits"])

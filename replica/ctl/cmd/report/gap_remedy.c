@@ -7,7 +7,6 @@
 
 #include "common/base/minmax.h"
 #include "common/rules/phone_terms.h"
-#include "common/rules/quota_names.h"
 #include "common/text/time_text.h"
 #include "replica/ctl/lib/backup/backup_gaps.h"
 #include "replica/ctl/lib/shell_command.h"
@@ -18,18 +17,13 @@
 
 /* ---- causes ---- */
 
-/* The history may have some or all of a gap's calls, from a peer, an earlier merge or a retry.
- * A retry is dated when it is counted, and may be yet to come. Another gap may cover the calls
- * too: a reinstalled node's calls fall into the restored node's downtime. */
-#define BILL_ONCE                                                                                         \
-    ". A call can be counted days after its end. So first wait until each Asterisk's backlog is "         \
-    "empty: its command 'core show hanguphandlers all' then has no line with 'unconfirmed'. "             \
-    "In a cluster, all nodes must also have been connected for five minutes. "                            \
-    "Compare calls by their call ids, not by their times, "                                               \
-    "from a day before the gap until now. "                                                               \
-    "If Asterisk has logged a command that books a call, use only that command for it. "                  \
-    "Bill only the calls that tallyctl statement does not list, and that prepaid credit does not cover. " \
-    "Another gap can have the same call, so bill each call once"
+/* The history may have some of a gap's calls, or get them later. Adding those does no harm. */
+#define ADD_CALLS                                                                                      \
+    ". Add each answered call with: tallyctl call --add --of PHONE --answered TIME --seconds N "       \
+    "--route ROUTE --reason TEXT. That refuses a call which the bill has, and a late report replaces " \
+    "the added one. An added call is to bill, so take no credit for it. Give an estimated call its "   \
+    "length with: tallyctl call KEY --seconds N. With an include file from "                           \
+    "before 0.13.0, a late count has the time of its arrival: add no call whose id the statement lists"
 #define NOT_BILLED \
     "This gap does not affect bills. If you need the history of these names, read it from "
 
@@ -38,12 +32,12 @@ static struct gap_remedy remedy_of_note(enum unmerged_cause cause)
     static const char *const remedies[UNMERGED_CAUSES] = {
         [UNMERGED_MERGING] =
             "Complete the merge at that node, with " CLUSTER_JOIN_MERGE_COMMAND
-            ". If that machine is lost, find its calls in Asterisk's CDRs" BILL_ONCE,
+            ". If that machine is lost, find its calls in Asterisk's CDRs" ADD_CALLS,
         [UNMERGED_LOST] =
             "The merged log lacked these calls, for example because a restore had lost them. "
-            "Find them in Asterisk's CDRs" BILL_ONCE,
+            "Find them in Asterisk's CDRs" ADD_CALLS,
         [UNMERGED_LEFT] =
-            "Find the calls of that time in old/ in that node's state directory" BILL_ONCE};
+            "Find the calls of that time in old/ in that node's state directory" ADD_CALLS};
 
     return (struct gap_remedy){"unmerged", remedies[cause], true};
 }
@@ -52,14 +46,12 @@ static const char *remedy_of_outage(enum outage_reason reason)
 {
     switch (reason) {
     case OUTAGE_PEER_REMOVED:
-        return "Check the CDRs of the Asterisk that used the removed node" BILL_ONCE;
+        return "Check the CDRs of the Asterisk that used the removed node" ADD_CALLS;
     case OUTAGE_CALL_ABANDONED:
         return "These calls have left no count, as after a crash of Asterisk. Each lasted at least as "
-               "long as shown, and your carrier's records have its whole length" BILL_ONCE
-               ". Deduct a prepaid phone's call from its credit with tallyctl add " PREPAID_QUOTA
-               ", unless the statement of either quota lists it";
+               "long as shown, and your carrier's records have its whole length" ADD_CALLS;
     default:
-        return "Check Asterisk's CDRs for calls that passed unrecorded" BILL_ONCE;
+        return "Check Asterisk's CDRs for calls that passed unrecorded" ADD_CALLS;
     }
 }
 
@@ -76,7 +68,7 @@ struct gap_remedy gap_remedy_of(const struct gap_entry *e)
             "join",
             gap_entry_affects_bills(e)
                 ? "Unless these were test calls, find them in old/ in the joining node's state "
-                  "directory, or in Asterisk's CDRs, for the time that the report warns of" BILL_ONCE
+                  "directory, or in Asterisk's CDRs, for the time that the report warns of" ADD_CALLS
                 : NOT_BILLED "merged-*/ or old/ in the joining node's state directory",
             true};
     case SHORTFALL_RESTORE:
@@ -84,7 +76,7 @@ struct gap_remedy gap_remedy_of(const struct gap_entry *e)
             "restore",
             gap_entry_affects_bills(e)
                 ? "Find the calls of that time in the restored node's former state directory, "
-                  "which may be on its former machine, or in Asterisk's CDRs" BILL_ONCE
+                  "which may be on its former machine, or in Asterisk's CDRs" ADD_CALLS
                 : NOT_BILLED "the restored node's former state directory",
             true};
     case SHORTFALL_UNMERGED:
@@ -297,8 +289,6 @@ json_t *gap_remedy_commands(const struct gap_entry *e, bool has_prices)
         add_commands(commands, e,
                      gap_entry_affects_bills(e) ? around_gap(e, state_dir)
                                                 : during_gap(e, state_dir));
-    if (e->shortfall.reason == OUTAGE_CALL_ABANDONED)
-        add_command(commands, around_gap(e, state_dir), "statement", PREPAID_QUOTA);
     json_array_foreach(dirs, i, dir)
     {
         add_bill(commands, e, during_gap(e, json_string_value(dir)),
@@ -308,8 +298,9 @@ json_t *gap_remedy_commands(const struct gap_entry *e, bool has_prices)
     return commands;
 }
 
-#define FORMER_BILL \
-    "The bill of a former log also includes any calls that this node lists: subtract those. "
+#define FORMER_BILL                                                                                \
+    "Instead of adding a former log's calls, you can add its bill to this node's. That bill also " \
+    "includes any calls that this node lists: subtract those. "
 
 const char *gap_remedy_caveat(const struct gap_entry *e)
 {
@@ -321,7 +312,7 @@ const char *gap_remedy_caveat(const struct gap_entry *e)
     has_restore = next_dir_of_restore(state_dir, &(unsigned){0}, dir);
     if (has_restore && may_include_restore(e))
         return "The state directory from before a restore has the calls that the restore lost. "
-               "It also repeats earlier calls, so bill each call once. " FORMER_BILL;
+               "It also repeats earlier calls. " FORMER_BILL;
     return e->shortfall.cause == SHORTFALL_JOIN ||
                    (has_restore && e->shortfall.cause == SHORTFALL_RESTORE)
                ? FORMER_BILL

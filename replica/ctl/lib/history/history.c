@@ -1,5 +1,6 @@
 #include "replica/ctl/lib/history/history.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -7,6 +8,8 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/rules/phone_notes.h"
+#include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/manifest_file.h"
 #include "replica/engine/dir/key.h"
 #include "replica/health/history_fetch.h"
@@ -44,9 +47,45 @@ static bool find_key(void *arg, struct public_key *key)
     return known;
 }
 
+static bool append_note(void *notes, const json_t *note)
+{
+    if (json_array_append(notes, (json_t *)note) != 0)
+        ctl_out_fail(ENOMEM);
+    return true;
+}
+
+static json_t *corrections_request(uint64_t since_ms, uint64_t until_ms)
+{
+    return json_pack("{s:s, s:I, s:o*}", "do", "corrected-calls", "since",
+                     (json_int_t)since_ms, "until",
+                     until_ms != UINT64_MAX ? json_integer((json_int_t)until_ms) : NULL);
+}
+
+/* A node of version 0.12.0 lacks the request, but has the notes of its upgraded peers. */
+static json_t *find_corrections(void *arg, uint64_t since_ms, uint64_t until_ms)
+{
+    struct ctl *ctl = arg;
+    json_t *notes = json_array(), *status = NULL;
+    enum ctl_exit code = ctl->node.running ? ctl_status(ctl, &status) : CTL_OK;
+
+    if (code == CTL_OK)
+        code = strcmp(json_get_text(status, "version", ""), "0.12.0") == 0
+                   ? listing_each(ctl, "notes", phone_note_names[PHONE_NOTE_CALL],
+                                  append_note, notes)
+                   : listing_each_of(ctl, corrections_request(since_ms, until_ms),
+                                     append_note, notes);
+    json_decref(status);
+    if (code == CTL_OK)
+        return notes;
+    ctl_complain("any corrections of calls are missing, because they cannot be read");
+    json_decref(notes);
+    return NULL;
+}
+
 struct history_host history_host_of(struct ctl *ctl)
 {
-    return (struct history_host){ctl, print_problem, find_archive, find_key, 0};
+    return (struct history_host){ctl, print_problem,   find_archive, find_key,
+                                 0,   find_corrections};
 }
 
 /* ---- reading ---- */
@@ -54,7 +93,7 @@ struct history_host history_host_of(struct ctl *ctl)
 struct history_options history_whole_log(struct ctl *ctl, unsigned muted)
 {
     return (struct history_options){
-        .host = {ctl, print_problem, find_archive, find_key, muted},
+        .host = {ctl, print_problem, find_archive, find_key, muted, NULL},
         .filter.has_since = true,
         .use_archive = true,
         .use_fetched = true,

@@ -6,7 +6,7 @@
 #include "replica/history/reader/completeness.h"
 
 struct history_host history_host_of(struct ctl *ctl);
-/* Returns the options that read all history, and print no problem that is `muted`. */
+/* Returns the options that read all history without the corrections of calls, and print no problem that is `muted`. */
 struct history_options history_whole_log(struct ctl *ctl, unsigned muted);
 /* Reads the log as a report does, for history_extent(). If max_segments is not 0, it reads only so many,
  * and checks the start of the others. Call history_close() in any case. */

@@ -7,6 +7,7 @@
 #include "common/base/minmax.h"
 #include "replica/engine/core/capacity.h"
 #include "replica/engine/core/internal.h"
+#include "replica/engine/core/notes/call_notes.h"
 #include "replica/engine/core/notes/label_notes.h"
 #include "replica/engine/core/notes/legacy_claims.h"
 
@@ -293,7 +294,9 @@ static void drop_obsolete(struct visit *v)
         if (is_due(v, after(loser.requested_ms, OUTRANKED_MS)) && stable &&
             may_drop(v, &loser))
             note_drop(v->core, &v->key, &loser);
-    drop_ms = drop_time(&winner);
+    drop_ms = call_notes_is_erased(v->core, v->key.bytes, v->key.len, &winner)
+                  ? v->now_ms
+                  : drop_time(&winner);
     if (winner.text_len > 0 && label_notes_is_erased(v->core, &v->key)) {
         drop_ms = v->now_ms;
         stable = stable && label_notes_is_oldest(v->core, &v->key);

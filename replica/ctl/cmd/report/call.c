@@ -1,0 +1,253 @@
+/* replica/ctl/cmd/report/call.c: The command tallyctl call, which corrects a call on the bills.
+ * replica/billing/call_change.h decides, and the node stores the result. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/conf/datetime.h"
+#include "common/request/key.h"
+#include "common/rules/quota_names.h"
+#include "common/text/quantity.h"
+#include "common/text/time_text.h"
+#include "replica/billing/call_change.h"
+#include "replica/ctl/lib/client/component_verb_request.h"
+#include "replica/ctl/lib/client/phone_requests.h"
+#include "replica/ctl/lib/history/history.h"
+#include "replica/ctl/lib/shell_command.h"
+#include "replica/output/json_text.h"
+
+/* ---- the request ---- */
+
+enum { ADDS = 1, CHANGES = 2, UNDOES = 4 };
+
+static const struct {
+    enum ctl_option option;
+    const char *member; /* NULL if it is no text of the request */
+    unsigned actions;   /* that take it */
+} options[] = {
+    {CTL_OPT_OF, NULL, ADDS},
+    {CTL_OPT_ANSWERED, "answered", ADDS},
+    {CTL_OPT_SECONDS, "seconds", ADDS | CHANGES},
+    {CTL_OPT_ROUTE, "route", ADDS},
+    {CTL_OPT_NUMBER, "number", ADDS},
+    {CTL_OPT_CDR, "cdr", ADDS},
+    {CTL_OPT_ID, "id", ADDS},
+    {CTL_OPT_NAME, "quota", ADDS},
+    {CTL_OPT_PER, "per", ADDS},
+    {CTL_OPT_FOR, "for", ADDS},
+    {CTL_OPT_UNIT, "unit", ADDS},
+    {CTL_OPT_TO, NULL, CHANGES},
+    {CTL_OPT_WAIVE, NULL, CHANGES},
+    {CTL_OPT_UNDO, NULL, CHANGES | UNDOES},
+    {CTL_OPT_FORCE, NULL, ADDS | CHANGES},
+    {CTL_OPT_REASON, "reason", ADDS | CHANGES | UNDOES},
+};
+
+static enum ctl_exit check_usage(const struct ctl *ctl, unsigned action)
+{
+    const char *const *option = ctl->cmdline->option;
+
+    if ((action == ADDS) == (ctl->cmdline->arg_count > 0))
+        return ctl_usage_error("expected either the KEY of a call, or --add");
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+        if (option[options[i].option] != NULL && (options[i].actions & action) == 0)
+            return ctl_usage_error(action == ADDS     ? "--add excludes --%s"
+                                   : action == UNDOES ? "--undo excludes --%s"
+                                                      : "--%s needs --add",
+                                   ctl_option_rows[options[i].option].name);
+    if (action == ADDS &&
+        (option[CTL_OPT_OF] == NULL || option[CTL_OPT_ANSWERED] == NULL ||
+         option[CTL_OPT_SECONDS] == NULL))
+        return ctl_usage_error("--add needs --of, --answered and --seconds");
+    return CTL_OK;
+}
+
+static json_t *request_json(const struct ctl *ctl, unsigned action)
+{
+    const char *const *option = ctl->cmdline->option;
+    const char *key = action != ADDS ? ctl->cmdline->arg[0] : NULL;
+    json_t *request = json_pack(
+        "{s:s, s:o*, s:o*, s:o*, s:o*, s:o*}", "do",
+        action == ADDS     ? "add-call"
+        : action == UNDOES ? "undo-call"
+                           : "correct-call",
+        "key", key != NULL ? json_of_bytes(key, strlen(key)) : NULL, "phone",
+        action == ADDS ? ctl_key_to_json(option[CTL_OPT_OF]) : NULL, "to",
+        option[CTL_OPT_TO] != NULL ? ctl_key_to_json(option[CTL_OPT_TO]) : NULL, "waive",
+        option[CTL_OPT_WAIVE] != NULL ? json_boolean(option[CTL_OPT_UNDO] == NULL) : NULL,
+        "force", option[CTL_OPT_FORCE] != NULL ? json_true() : NULL);
+    uint64_t ms;
+
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+        const char *text = option[options[i].option];
+
+        if (text != NULL && options[i].member != NULL)
+            json_object_set_new(request, options[i].member,
+                                json_of_bytes(text, strlen(text)));
+    }
+    /* The time is in the zone in which tallyctl prints times. */
+    if (action == ADDS && datetime_parse_absolute(
+                              option[CTL_OPT_ANSWERED], DATE_NO_SLASHES,
+                              option[CTL_OPT_UTC] != NULL, clock_wall_ms(), &ms) == NULL)
+        json_object_set_new(request, "answered", json_integer((json_int_t)ms));
+    return request;
+}
+
+/* ---- the result ---- */
+
+static void print_call(const json_t *response)
+{
+    const json_t *call = json_object_get(response, "call");
+    const char *reason = json_get_text(response, "reason", NULL);
+    char time[TIME_TEXT_SIZE];
+
+    printf("call %s", json_get_text(response, "key", ""));
+    if (json_is_object(call)) {
+        time_text_plain(json_get_unsigned(call, "time_ms"), time);
+        fputs(" of ", stdout);
+        ctl_print_key(json_get_text(call, "of", ""));
+        printf(" at %.19s", time);
+        if (json_object_get(call, "seconds") != NULL)
+            printf(", %" JSON_INTEGER_FORMAT " s", json_get_number(call, "seconds"));
+    }
+    printf(": %s (%s)\n",
+           json_is_object(call) ? json_get_text(call, "corrected", "not corrected")
+                                : "removed",
+           json_get_text(response, "status", ""));
+    if (reason != NULL) {
+        fputs("reason: ", stdout);
+        ctl_print_text(reason, strlen(reason));
+        putchar('\n');
+    }
+}
+
+/* A take-back is forced, because the bill shows the call as paid even if that leaves a debt. */
+static json_t *refund_command(const json_t *refund)
+{
+    const char *name = json_get_text(refund, "name", ""),
+               *id = json_get_text(refund, "id", "");
+    const json_int_t amount = json_get_number(refund, "amount");
+    char phone[KEY_ESCAPED_SIZE * 4] = "";
+
+    shell_append_word(phone, sizeof phone, json_get_text(refund, "phone", ""));
+    if (strcmp(name, PREPAID_QUOTA) == 0)
+        return json_sprintf(
+            "tallyctl credit %s --minutes %lld%s --id %s --reason 'call %.16s'", phone,
+            llabs(amount), amount < 0 ? " --take-back --force" : "", id, id);
+    return json_sprintf(
+        "tallyctl add %s %lld%s%s --per none --id %s --reason 'call %.16s'", name,
+        -amount, json_object_get(refund, "phone") != NULL ? " --of " : "",
+        json_object_get(refund, "phone") != NULL ? phone : "", id, id);
+}
+
+static void print_refund(const json_t *refund)
+{
+    const json_int_t amount = json_get_number(refund, "amount");
+
+    if (json_get_true(refund, "checked_out"))
+        printf(
+            "The guest who paid has been checked out. %s %lld minute%s directly, unless "
+            "you have done so.\n",
+            amount > 0 ? "Refund" : "Collect", llabs(amount),
+            quantity_plural((uint64_t)llabs(amount)));
+    else
+        printf("%s:\n  %s\n",
+               amount > 0
+                   ? "Credit has paid for this call. To refund it, run"
+                   : "Credit pays for this call again. To take back its refund, run",
+               json_get_text(refund, "command", ""));
+}
+
+static void print_result(const struct ctl *ctl, json_t *response)
+{
+    json_t *refund = json_object_get(response, "refund");
+
+    if (refund != NULL && !json_get_true(refund, "checked_out"))
+        json_object_set_new(refund, "command", refund_command(refund));
+    if (ctl->json) {
+        ctl_print_json(response);
+        return;
+    }
+    print_call(response);
+    if (refund != NULL)
+        print_refund(refund);
+}
+
+/* ---- the command ---- */
+
+static enum ctl_exit add_plan(struct ctl *ctl, json_t *request)
+{
+    struct history_node node = {.peers = NULL};
+    json_t *prepared;
+    enum ctl_exit code = ctl_phone_submit(ctl, json_incref(request), &prepared);
+
+    if (code == CTL_OK)
+        code = history_get_node(ctl, &node);
+    if (code == CTL_OK &&
+        json_object_set_new(request, "plan",
+                            call_change_plan(history_host_of(ctl), &node,
+                                             json_object_get(prepared, "change"))) != 0) {
+        ctl_complain("nothing was changed: the log cannot be read");
+        code = CTL_FAILED;
+    }
+    json_decref(node.peers);
+    json_decref(prepared);
+    return code;
+}
+
+static enum ctl_exit call_run(struct ctl *ctl)
+{
+    const char *const *option = ctl->cmdline->option;
+    const unsigned action =
+        option[CTL_OPT_ADD] != NULL                                     ? ADDS
+        : option[CTL_OPT_UNDO] != NULL && option[CTL_OPT_WAIVE] == NULL ? UNDOES
+                                                                        : CHANGES;
+    enum ctl_exit code = check_usage(ctl, action);
+    json_t *request, *response = NULL;
+
+    if (code != CTL_OK)
+        return code;
+    request = request_json(ctl, action);
+    code = add_plan(ctl, request);
+    if (code == CTL_OK)
+        code = ctl_phone_submit(ctl, json_incref(request), &response);
+    if (code == CTL_OK)
+        print_result(ctl, response);
+    json_decref(response);
+    json_decref(request);
+    return code;
+}
+
+const struct ctl_command ctl_call_command = {
+    .name = "call",
+    .args = "[KEY]",
+    .max_args = 1,
+    .summary = "correct a call on the bills, or add a missing one",
+    .description =
+        "bill --by call and statement list each call's KEY. A correction is safe to\n"
+        "repeat, and changes no total. If credit has paid, it prints the refund.\n\n"
+        "Example: bill a call to another phone, and add one from Asterisk's records\n"
+        "  tallyctl call 2wkz4a7h3m9qp2xc --to 202 --reason 'placed by the reception'\n"
+        "  tallyctl call --add --of 201 --answered '2026-11-23 18:04:05' --seconds 125 \\\n"
+        "    --route abroad --reason outage\n",
+    .option = {{CTL_OPT_SECONDS, "the call's length"},
+               {CTL_OPT_TO, "bill it to this phone"},
+               {CTL_OPT_WAIVE, "do not charge for it"},
+               {CTL_OPT_UNDO, "undo all its corrections, or with --waive only that"},
+               {CTL_OPT_REASON, "the reason to log"},
+               {CTL_OPT_FORCE, "allow an overlapping call or an unknown phone"},
+               {CTL_OPT_ADD, "add a missing call, with the options below"},
+               {CTL_OPT_OF, "its phone"},
+               {CTL_OPT_ANSWERED, "the time of its answer"},
+               {CTL_OPT_ROUTE, "its route, which decides the price"},
+               {CTL_OPT_NUMBER, "the dialed number, to be stored"},
+               {CTL_OPT_CDR, "its unique id in Asterisk's call records"},
+               {CTL_OPT_ID, "the id that Asterisk has logged for its report"},
+               {CTL_OPT_NAME, "its quota (default: minutes)"},
+               {CTL_OPT_PER, "that quota's per= (default: month)"},
+               {CTL_OPT_FOR, "that quota's for="},
+               {CTL_OPT_UNIT, "that quota's unit: minute (default) or second"}},
+    .value_name = {[CTL_OPT_OF] = "PHONE", [CTL_OPT_NAME] = "QUOTA"},
+    .run = call_run,
+};
