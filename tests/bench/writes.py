@@ -47,6 +47,7 @@ def measure(programs: str, divisor: int) -> dict:
     node.programs = programs
     with contextlib.closing(node.start()):
         wait_serving(port)
+        node.ctl("checkpoint")  # The work of the start must not count towards the first load.
         for title, (load, count, _) in LOADS.items():
             count //= divisor
             log, cpu = node.status()["log"]["end"], node.cpu()

@@ -53,7 +53,8 @@ const fetchPage = (query, signal) => requestEvents(
  * Requests the next changes of a run. A relative start has moved since the run was listed, so it is left out.
  * @param {Query} query That of the page with the run. @param {string} name @param {string} before @param {number} limit
  */
-const runQuery = (query, name, before, limit) => ({...query, since: "", fold: false, kind: "note", name, before, limit});
+const runQuery = (query, name, before, limit) =>
+    ({...query, since: "", fold: false, kind: "note", name, before, limit});
 
 /**
  * Yields the pages of all changes that a run's operation has made to its list, oldest first.

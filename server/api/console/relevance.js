@@ -1,8 +1,8 @@
 // Hides the tabs and panels for which the token has no right. Such an element lists the rights that make it useful, as
 // in data-needs="read:note write:note". A hidden page still opens by its URL.
 //
-// A right is granted on a name, whatever is stored under it. A name counts as the kinds that are stored under it, and as
-// those that Tally itself defines for it. A pattern, and a name without either, count as every kind.
+// A right is granted on a name, whatever is stored under it. A name counts as the kinds that are stored under it, and
+// as those that Tally itself defines for it. A pattern, and a name without either, count as every kind.
 import {listAll, request, session} from "./api.js";
 import {LABELS_LIST} from "./labels.js";
 import {MANUAL_LOCK_NOTE} from "./locks.js";

@@ -314,7 +314,7 @@ class Console(ModuleTest):
         big = "".join(f"0301{n:06},yes\n" for n in range(9000)).encode()
         responses = [self.ask(self.browser, "GET", ""), self.ask(self.browser, "GET", "main.js")] + [
             self.ask(self.browser, *request, Authorization=bearer, Tally_User="boss", Idempotency_Key="1",
-                     Content_Type="text/plain")
+                     Tally_Operation="undo 1", Content_Type="text/plain")
             for request in (("PUT", "v1/phone/lock", b'{"phone": "101", "force": true}'), ("GET", "v1/notes/none"),
                             ("PUT", "v1/phone/lock?phone=102&force=true&token_user=boss"),
                             ("POST", "v1/corrections/prepaid?of=101&by=-5&per=none&force=true"),
@@ -323,6 +323,8 @@ class Console(ModuleTest):
         self.assertEqual(len(responses[-1].json["notes"]), 9000)
         self.assertIn("default-src", responses[0].headers["Content-Security-Policy"])
         self.assertEqual(describe(self.server, "101")["manual_lock"]["by"], "freepbx/anna")
+        correction = json.loads(self.server.ctl("--json", "log", "--name", "prepaid").stdout)
+        self.assertEqual((correction["by"], correction["operation_kind"]), ("token:freepbx/anna", "undo"))
         self.assertNotIn(self.machine.path("/etc/tally/freepbx.secret").read_text().strip(),
                          bearer + "".join(f"{response.headers}{response.text}" for response in responses))
         self.server.stop()
