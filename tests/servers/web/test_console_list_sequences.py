@@ -96,7 +96,7 @@ class Sequences(ListTest):
         states = {of: None if may_delete and of in self.model and self.chance() else self.other_state(of)
                   for of in keys}
         self.store(states)
-        self.written["token:admin"] += [(of, state[0] if state else "") for of, state in states.items()]
+        self.written["token:admin"] += [(of, state and state[0]) for of, state in states.items()]
         self.apply(states)
 
     def call_changes(self, of):
