@@ -157,7 +157,7 @@ class ResetsOf0110(ReleasedNodesTest):
     cleared by a correction, and then used 2 more."""
 
     kind, release, addresses = "resets", "0.11.0", {"hotel": 31}
-    EARLY_STAYS = [(1, "log"), (2, "check-out"), (4, "reset"), (8, "deletion")]
+    EARLY_STAYS = [(8, "deletion"), (4, "reset"), (2, "check-out"), (1, "log")]
 
     def setUp(self):
         super().setUp()
@@ -173,9 +173,9 @@ class ResetsOf0110(ReleasedNodesTest):
 
     def test_they_end_a_stay_only_before_the_first_check_out(self):
         self.assertEqual(self.stays("202"), self.EARLY_STAYS)
-        self.assertEqual(self.stays("203"), [*self.EARLY_STAYS, (15, "check-out")])
+        self.assertEqual(self.stays("203"), [(15, "check-out"), *self.EARLY_STAYS])
         self.hotel.ctl("check-out", "203", "--undo")
-        self.assertEqual(self.stays("203"), [*self.EARLY_STAYS[:-1], (23, "deletion")])
+        self.assertEqual(self.stays("203"), [(23, "deletion"), *self.EARLY_STAYS[1:]])
 
     def test_a_correction_that_ended_no_stay_causes_a_warning(self):
         self.assertRegex(self.output("stays 205"), "did not end this stay.* 2 of 9")

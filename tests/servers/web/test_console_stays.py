@@ -10,9 +10,16 @@ from support.guards import GuardedCall
 from support.hotel_console import CAPPED, PREPAID, HotelConsoleTest
 from support.http_api import wait_serving
 from support.phones import describe
+from support.shifted_clock import DAY
 
 
 class Stays(HotelConsoleTest):
+    def choose_range(self, option):
+        """Loading a stay replaces the options of the menu, so a click could miss."""
+        self.window.run("const option = document.querySelector(arguments[0]); option.selected = true;"
+                        "option.parentNode.dispatchEvent(new Event('change', {bubbles: true}))",
+                        f"#statement [name=range] {option}")
+
     def wait_numbers(self, *numbers):
         self.wait_rows("#statement .number", *numbers)
 
@@ -27,14 +34,15 @@ class Stays(HotelConsoleTest):
 
         talk(1)
         self.server.ctl("check-out", "302", "--force")
+        self.clock.set(self.clock.now() + 40 * DAY)  # The menu lists the stays of 31 days.
         talk(2)
         self.visit("phone?of=302", secret="secret-of-desk")
         self.wait_numbers("0305550102")
-        self.window.act("#statement [name=range] [value=older]", "click")
+        self.choose_range("[value=older]")
         self.wait_text("#notice", "The log has 1 earlier stay.")
-        self.window.act("#statement [name=range] :nth-child(2)", "click")
+        self.choose_range(":nth-child(2)")
         self.wait_numbers("0305550101")
-        self.window.act("#statement [name=range] [value=this]", "click")
+        self.choose_range("[value=this]")
         self.wait_numbers("0305550102")
         self.check_out("To bill 2 minutes")
         self.wait_text("#statement", "Checked out by desk")
@@ -51,7 +59,7 @@ class Stays(HotelConsoleTest):
         self.wait_numbers("0305550103")
         self.wait("#statement .banner", lambda texts: texts[0].count("did not end this stay") == 1)
         self.wait_text("#statement [name=range]", "Stay until")
-        self.window.act("#statement [name=range] :nth-child(2)", "click")
+        self.choose_range(":nth-child(2)")
         self.wait_numbers("0305550102")
         self.check_both_layouts("stay")
         rows = [line.split("\t") for line in self.download("#statement-download").decode("utf-16").splitlines()]
