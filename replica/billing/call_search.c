@@ -118,6 +118,7 @@ static void take_count(struct finder *f, const struct event *event)
         .exists = true,
         .is_counted = is_counted,
         .is_estimate = count->is_estimate,
+        .is_running = count->is_running,
         .start_ms = call_interval_of_count(count).start_ms,
         .seconds = call_details_parse(tag.bytes, tag.len, &call) ? call.seconds : 0,
         .note = c != NULL && c->note != NULL ? *c->note : note_of_count(count)};

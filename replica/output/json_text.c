@@ -43,3 +43,11 @@ json_t *json_of_time_zone(void)
                    : tzname[0];
     return *name != '\0' ? json_of_bytes(name, strlen(name)) : json_string("UTC");
 }
+
+json_t *json_attach_positive(json_t *object, const char *member, json_int_t number)
+{
+    if (number <= 0 || json_object_set_new(object, member, json_integer(number)) == 0)
+        return object;
+    json_decref(object);
+    return NULL;
+}

@@ -10,4 +10,8 @@ json_t *json_of_bytes(const char *text, size_t len);
 /* Returns the process's time zone: its name, such as Europe/Berlin, or else its abbreviation. */
 json_t *json_of_time_zone(void);
 
+/* Sets a member unless the number is 0 or less. Takes over `object` and returns it, or NULL if out of
+ * memory. */
+json_t *json_attach_positive(json_t *object, const char *member, json_int_t number);
+
 #endif

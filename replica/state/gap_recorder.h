@@ -21,6 +21,7 @@ struct gap_recorder {
     /* The start of the file's GAP_RESTORING, or UINT64_MAX if it has none. */
     uint64_t backup_ms;
     uint64_t restored_ms; /* the end of the last gap that a restore has left, or 0 */
+    uint64_t resumed_ms;  /* the end of the last long outage, or 0 */
     bool failed;          /* a change waits for the next heartbeat */
     uint64_t beat_ms;     /* the wall clock at the last heartbeat; 0 if one is due */
 };
@@ -33,6 +34,8 @@ bool gap_recorder_turn(struct gap_recorder *r, struct node *node,
                        const struct cluster *cluster, struct node_time now);
 /* Returns true once the gaps of the last join and restore are recorded and final. */
 bool gap_recorder_is_settled(const struct gap_recorder *r);
+/* Returns true for 30 s after an outage of more than a minute, while Asterisk sends its backlog. */
+bool gap_recorder_awaits_backlog(const struct gap_recorder *r, uint64_t wall_ms);
 /* Call it before the network gets a new list of peers. */
 void gap_recorder_peers_change(struct gap_recorder *r, const struct cluster *cluster,
                                struct node_time now);

@@ -34,6 +34,9 @@ void history_context_prepare_lookup(struct history_context *c, struct event_quer
 /* Returns the start of the range. By default, it is the start of the log that was read. */
 uint64_t history_context_since_ms(const struct history_context *c,
                                   const struct history_extent *log);
+/* Adds the warning of a bill whose range has dismissed gaps. Returns false if out of memory. */
+bool history_context_warn_of_dismissed(struct history_context *c,
+                                       const struct completeness *completeness);
 /* Adds the range, its coverage and any warnings to a response, which it takes over. Returns
  * the response, or NULL if that was NULL or memory has run out. */
 json_t *history_context_finish(struct history_context *c,

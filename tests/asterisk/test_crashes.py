@@ -1,4 +1,4 @@
-"""A connected call is billed once if Asterisk stops, and named in a gap if it crashes. The node's clock is advanced."""
+"""A connected call is billed once if Asterisk stops, and estimated if it crashes. The node's clock is advanced."""
 
 import json
 import os
@@ -11,7 +11,7 @@ from support.asterisk.metered_calls import DIAL, PATH_PHONES, MinutesTest, meter
 from support.asterisk.metered_office import number_on, reported
 from support.asterisk.pbx import BASE_INCLUDE
 from support.harness import alive, eventually, seconds
-from support.leased_calls import abandoned, renew
+from support.leased_calls import listed_calls
 from support.releases import last_release_programs
 from support.shifted_clock import ShiftedClock
 from support.timed_nodes import NOVEMBER
@@ -41,40 +41,43 @@ class Crashes(MinutesTest):
         eventually(lambda: self.rows("phone", phone)[0]["calls"], 30, "the node knows the call")
         return dialog
 
-    def wait_named(self, count):
-        eventually(lambda: self.clock.elapse(5) or len(abandoned(self.node_)) >= count, 60, "a gap names the calls")
-        return sorted((call["of"], call["route"], call["call_id"]) for call in abandoned(self.node_))
+    def estimates(self):
+        """Lets the leases end, and returns the phone, the route and the id of each call without a report."""
+        self.clock.elapse(100)
+        return sorted((row["of"], row.get("route", ""), row["call_id"])
+                      for row in self.rows("statement", "minutes") if row.get("status") == "estimated")
 
     def assertCredit(self, minutes):
         self.assertEqual(self.node_.ctl("get", "prepaid", "--of", "101", "--per", "none").stdout, f"{-minutes}\n")
 
-    def test_the_calls_of_a_killed_asterisk_are_named_with_their_routes_and_ids(self):
+    def test_the_calls_of_a_killed_asterisk_are_estimated_with_their_routes_and_ids(self):
         self.load()
         for phone, route in ("101", 0), ("102", 0), ("103", 1):
             self.connect(phone, route)
+        eventually(lambda: len(listed_calls(self.node_)) == 3, 30, "the bill lists the calls")
         self.office.pbx.kill()
         routes = ("101", "national"), ("102", "national"), ("103", "")
-        self.assertEqual(self.wait_named(3), [(phone, route, *self.office.call_ids(phone)) for phone, route in routes])
+        self.assertEqual(self.estimates(), [(phone, route, *self.office.call_ids(phone)) for phone, route in routes])
+        self.assertEqual(listed_calls(self.node_), [(phone, 1, "estimated") for phone, _ in routes])
         self.assertEqual(reported(self.node_, "minutes"), {})
         self.assertCredit(10)
 
     @pytest.mark.long
-    def test_no_gap_names_a_call_that_was_transferred_forwarded_or_parked(self):
+    def test_a_call_that_was_transferred_forwarded_or_parked_leaves_no_estimate(self):
         self.use(meter("minutes,of=phone,per=month") + meter("account,of=phone") + meter("site,per=day") + DIAL)
         for call in self.call_on_every_path().values():
             call.hang_up()
         self.assertBilled(minutes=dict.fromkeys(PATH_PHONES, 1))
-        renew(self.node_, "999", 1)  # A later call is named, which proves that the others have had their turn.
-        self.assertEqual(self.wait_named(1), [("999", "national", "1798800000.999")])
+        self.assertEqual(self.estimates(), [])
 
     def test_a_call_that_outlasts_its_lease_is_billed_at_its_end(self):
         self.load()
         call = self.connect("101")
-        self.wait_named(1)
+        eventually(self.estimates, 30, "the call is estimated")
         call.hang_up()
         self.assertBilled(minutes={"101": 1})
         self.assertCredit(9)
-        eventually(lambda: not abandoned(self.node_), 30, "the counts end the gap")
+        self.assertEqual(listed_calls(self.node_), [("101", 0, None)])
 
     def test_a_shutdown_of_the_machine_counts_the_calls_in_progress(self):
         self.load()

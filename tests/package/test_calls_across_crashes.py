@@ -1,5 +1,5 @@
 """On booted machines, the bill agrees with a carrier's ledger after a reboot. After a crash of Asterisk or a power
-failure, a gap names each call instead.
+failure, it has an estimate of each call.
 
 Asterisk is a service of the first machine, and all times are real."""
 
@@ -90,11 +90,14 @@ class OneNode(ServerTest):
     def statement(self, machine):
         return [row for row in self.rows(machine, "statement", "minutes") if row["type"] == "call"]
 
+    def reported(self, machine):
+        return [row for row in self.statement(machine) if "status" not in row]
+
     def assertBillsAgreeWithLedger(self, event, limit):
         for machine in self.machines:
-            eventually(lambda: len(self.statement(machine)) >= len(self.ledger) or time.sleep(2), limit,
+            eventually(lambda: len(self.reported(machine)) >= len(self.ledger) or time.sleep(2), limit,
                        f"{machine.name} has billed every call after {event}")
-            calls = self.statement(machine)
+            calls = self.reported(machine)
             self.assertCountEqual([(row["of"], row["call_id"]) for row in calls], [each[:2] for each in self.ledger])
             billed, minutes = {row["call_id"]: row for row in calls}, {}
             for phone, call_id, duration in self.ledger:
@@ -103,6 +106,9 @@ class OneNode(ServerTest):
                 self.assertLessEqual(row["seconds"], math.ceil(duration), row)
                 minutes[phone] = minutes.get(phone, 0) + row["amount"]
             expected = {phone: (used, 0 if phone in PREPAID else used) for phone, used in minutes.items()}
+            for row in self.estimates(machine):
+                used, to_bill = expected.get(row["of"], (0, 0))
+                expected[row["of"]] = used + row["amount"], to_bill + row["amount"]
             eventually(lambda: expected == {row["of"]: (row["minutes"], row["to_bill"])
                                             for row in self.rows(machine, "bill") if row["type"] == "phone"},
                        60, f"the bill is {expected}")
@@ -110,23 +116,23 @@ class OneNode(ServerTest):
                 self.assertEqual(int(machine.sh(f"tallyctl get prepaid --of {phone} --per none")),
                                  minutes.get(phone, 0) - CREDIT, phone)
 
-    def assertGapsNameLostCalls(self, event, limit):
-        def named(machine):
-            return [call for gap in self.rows(machine, "gaps") for call in gap.get("calls", [])]
+    def estimates(self, machine):
+        return [row for row in self.statement(machine) if row.get("status") == "estimated"]
 
+    def assertEstimatesLostCalls(self, event, limit):
         for machine in self.machines:
-            eventually(lambda: len(named(machine)) >= len(self.lost) or time.sleep(2), limit,
-                       f"{machine.name} names every call after {event}")
-            calls = named(machine)
+            eventually(lambda: len(self.estimates(machine)) >= len(self.lost) or time.sleep(2), limit,
+                       f"{machine.name} estimates every call after {event}")
+            calls = self.estimates(machine)
             self.assertCountEqual([(call["of"], call["call_id"]) for call in calls], [each[:2] for each in self.lost])
             shown = {call["call_id"]: call["seconds"] for call in calls}
             for _, call_id, duration in self.lost:
                 self.assertIn(math.ceil(duration) - shown[call_id], range(121), call_id)
-        print(f"{event}:", "; ".join(f"{phone} {duration:.0f} s, named with {shown[call_id]} s"
+        print(f"{event}:", "; ".join(f"{phone} {duration:.0f} s, estimated at {shown[call_id]} s"
                                      for phone, call_id, duration in self.lost[-len(self.calls):]))
         self.assertBillsAgreeWithLedger(event, 30)
 
-    def test_each_call_is_billed_or_named_once(self):
+    def test_each_call_is_billed_once(self):
         self.assertNotIn("asterisk", self.pbx_machine.sh("systemctl show -p Before -p RequiredBy -p WantedBy tally"))
         self.place_calls(70, 3)
         started = time.monotonic()
@@ -138,11 +144,10 @@ class OneNode(ServerTest):
         self.enter_calls(self.ledger)
         self.assertBillsAgreeWithLedger("a reboot", 30)
 
-        # These gaps take minutes, and so show that the earlier calls are not named.
         self.place_calls(200, 5)
         self.pbx_machine.run("systemctl", "kill", "--signal=KILL", "asterisk")
         self.enter_calls(self.lost)
-        self.assertGapsNameLostCalls("a crash of Asterisk", 240)
+        self.assertEstimatesLostCalls("a crash of Asterisk", 240)
 
         self.place_calls(200, 5)
         for machine in self.machines:
@@ -150,7 +155,7 @@ class OneNode(ServerTest):
         self.enter_calls(self.lost)
         for machine in self.machines:
             machine.boot()
-        self.assertGapsNameLostCalls("a power failure", 300)
+        self.assertEstimatesLostCalls("a power failure", 300)
 
 
 class Pair(OneNode):

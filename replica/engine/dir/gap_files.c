@@ -110,16 +110,21 @@ enum err gap_files_dismiss(const struct gap_list *gaps)
     return err;
 }
 
+void gap_files_load_dismissed(struct gap_list *list)
+{
+    (void)gap_file_load(access(GAPS_DISMISSED_FILE_IN_BACKUP, F_OK) == 0
+                            ? GAPS_DISMISSED_FILE_IN_BACKUP
+                            : GAPS_DISMISSED_FILE,
+                        list);
+}
+
 void gap_files_remove_dismissed(struct gap_list *list)
 {
     struct gap_list dismissed = {0};
 
     if (list->count == 0)
         return;
-    (void)gap_file_load(access(GAPS_DISMISSED_FILE_IN_BACKUP, F_OK) == 0
-                            ? GAPS_DISMISSED_FILE_IN_BACKUP
-                            : GAPS_DISMISSED_FILE,
-                        &dismissed);
+    gap_files_load_dismissed(&dismissed);
     for (size_t i = list->count; i-- > 0;) {
         const struct gap gap = as_dismissed(list->gap[i]);
 

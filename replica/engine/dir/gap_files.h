@@ -34,6 +34,7 @@ enum err gap_file_put(const char *path, const struct gap_list *list);
  * also leave the lists of gaps. Errors: as above */
 enum err gap_files_dismiss(const struct gap_list *gaps);
 /* A dismissal that cannot be read has no effect. */
+void gap_files_load_dismissed(struct gap_list *list);
 void gap_files_remove_dismissed(struct gap_list *list);
 /* Turns a list of the fetched gaps into all that the node passes on to others.
  * Errors: as gap_file_load() */

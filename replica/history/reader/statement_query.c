@@ -2,7 +2,8 @@
 
 struct collector {
     struct statement statement;
-    size_t max_items; /* 0 for no limit */
+    size_t max_items;    /* 0 for no limit */
+    uint64_t running_ms; /* when a call that is in progress was answered, or 0 */
 };
 
 static bool has_too_many(const struct collector *c)
@@ -14,6 +15,8 @@ static bool collect(void *arg, const struct event *event)
 {
     struct collector *c = arg;
 
+    if (event->is_running)
+        c->running_ms = event->counted_ms;
     return has_too_many(c) || statement_add(&c->statement, event);
 }
 
@@ -22,6 +25,7 @@ enum err statement_query_run(const struct report_options *options,
                              struct statement_result *result)
 {
     struct collector c = {.max_items = options->max_rows};
+    const struct history_filter *range = &options->selection.options.filter;
     struct report_options itemized = *options;
     enum err err;
 
@@ -31,6 +35,9 @@ enum err statement_query_run(const struct report_options *options,
     itemized.itemize = collect;
     itemized.itemize_arg = &c;
     err = report_query_run(&itemized, node, &result->report);
+    if (err == ERR_OK && range->has_until)
+        err = completeness_add_running_call(&result->report.completeness, node,
+                                            range->until_ms, c.running_ms);
     result->statement = c.statement;
     result->report.too_many_rows |= has_too_many(&c);
     return err;

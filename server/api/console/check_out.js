@@ -53,7 +53,7 @@ function consequence(preview) {
 const callWarning = ({calls, phone}) => calls === 0 ? "" : element(
     "p", {className: "banner"},
     `The phone ${phone.calls.length > 0 ? "has" : "may have"} ${plural(calls, "call")} in progress, which the ` +
-    "amounts below do not include. A call is counted when it ends, so wait until then, or the next guest pays for it.");
+    "amounts below do not include. A call is charged when it ends, so wait until then, or it is not collected.");
 
 /** Returns the cause of the node's refusal, without the option for programs. @param {Error} error */
 export const refusalText = ({message}) => sentence(message.replace(/^[^:]*: |, or add \S+$/g, ""));

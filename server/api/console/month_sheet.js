@@ -1,5 +1,6 @@
 // Reads the statement of a month or of some days, with the phone's row of the bill, and lays them out as one sheet.
 import {HISTORY_TIMEOUT_MS, mayHistory, request, sentence} from "./api.js";
+import {changesText, estimatedText, lateText} from "./bill_changes.js";
 import {gapsText, rowsOfOnePeriod} from "./billing.js";
 import {element, plural} from "./dom.js";
 import {MINUTES_QUOTA, PREPAID_QUOTA} from "./quota_totals.js";
@@ -15,6 +16,7 @@ import {callsTable, correctionTables, fetchStatement, rangeOf, sheetHeading, tim
  * @property {import("./bill_minutes.js").Row & {users: import("./bill_minutes.js").Row[]}} [bill] The total of the
  *     phone's rows. Absent if the phone has no minutes that the token may see.
  * @property {"shown" | "hidden"} [charges]
+ * @property {string[]} [notices]
  * @property {string} [failure] Why the bill could not be read.
  * @typedef {import("./statement_sheet.js").Statement & Billed} MonthStatement
  */
@@ -23,11 +25,13 @@ import {callsTable, correctionTables, fetchStatement, rangeOf, sheetHeading, tim
 async function fetchBilled(choice, signal) {
     const response = await request("GET", "bill", {of: choice.of, ...rangeOf(choice), prices: true, labels: true},
                                    undefined, {timeoutMs: HISTORY_TIMEOUT_MS, signal});
-    const {rows: users, total, checked_out: checkedOut, charges} = response;
+    const {rows: users, total, checked_out: checkedOut, changed_check_outs: changes = [], charges} = response;
     const warning = [...new Set(users.map(row => row.warning).filter(Boolean))].join(" ");
-    const bill = users.length > 0 ? {...total, users, checkedOut, warning} : undefined;
+    const bill = users.length > 0 ? {...total, users, checkedOut, changes, warning} : undefined;
+    const dismissed = (response.warnings || []).filter(each => each.type === "gaps_dismissed");
 
-    return {bill, charges};
+    return {bill, charges, notices: [estimatedText([total]), changesText(changes), lateText(response.late),
+                                     ...dismissed.map(each => each.message)]};
 }
 
 /** @param {Choice} choice @param {AbortSignal} signal @returns {Promise<MonthStatement>} */
@@ -47,7 +51,7 @@ export async function fetchMonth(choice, signal) {
 export function monthSummary(statement, {name}, phone) {
     const {bill, failure} = statement, unit = unitOf(MINUTES_QUOTA, name === MINUTES_QUOTA ? statement.rows : [], phone);
     const warnings = [gapsText(statement, "statement"), failure, bill && checkedOutText([bill]),
-                      bill && bill.warning && sentence(bill.warning)];
+                      bill && bill.warning && sentence(bill.warning), ...statement.notices || []];
     // A token that may not see the credit has the other two amounts.
     const amounts = !bill ? [] : [
         ...bill.minutes !== bill.to_bill ? [["Used", bill.minutes]] : [],

@@ -1,6 +1,7 @@
 // The dialog that lists, sets, corrects and undoes the routes' prices. The node decides which calls a change affects,
 // and the dialog gets its questions from a preview of that change.
 import {HISTORY_TIMEOUT_MS, may, mayHistory, request, sentence} from "./api.js";
+import {changesText} from "./bill_changes.js";
 import {$, confirmAction, element, formatTime, onClick, openDialog, questionsOf, setOptions, setText,
         showError} from "./dom.js";
 import {NO_ROUTE, PRICES_LIST, moneyText} from "./money.js";
@@ -17,6 +18,8 @@ import {routesOf} from "./sheet_amounts.js";
  */
 
 const RECENT_DAYS = 70;
+/** A check-out stores its amount for whole months, and its stay may have begun long before. */
+const LOOK_BACK_MS = 92 * 24 * 3600 * 1000;
 
 const dialog = $("#prices"), fields = $("form", dialog).elements, correctButton = $("#prices-correct");
 /** @type {Price[]} */
@@ -59,6 +62,25 @@ function report(change) {
                                   "Not all nodes have confirmed this yet."].filter(Boolean).join(" "));
 }
 
+/**
+ * Reports a change of the prices from `sinceMs` on, and then the check-outs that have charged other amounts.
+ * @param {PriceChange} change @param {number} sinceMs
+ */
+async function reportCorrection(change, sinceMs) {
+    const since = new Date(Math.max(0, sinceMs - LOOK_BACK_MS)).toISOString(), status = $("#prices-status");
+
+    report(change);
+    if (!mayHistory(MINUTES_QUOTA))
+        return;
+    const reported = status.textContent;
+    const text = await request("GET", "bill", {since, prices: true}, undefined, {timeoutMs: HISTORY_TIMEOUT_MS}).then(
+        ({changed_check_outs: changes = []}) => changesText(changes.filter(each => each.until_ms >= sinceMs)),
+        error => `The check-outs that this changes could not be read. ${error.message}`);
+
+    if (text && status.textContent === reported)
+        setText(status, `${reported}\n${text}`);
+}
+
 /** A change may have been saved although its request has failed. */
 const reload = () => void load();
 
@@ -74,7 +96,8 @@ async function confirmUndo(price) {
             : "have no price"}. That also changes bills that were already printed.`;
 
     confirmAction("Undo", `the price of ${subjectOf(price)}`, [effect, ...warningsOf(preview)].join(" "),
-                  async () => report(await request("DELETE", "prices", options).finally(reload)));
+                  async () => void reportCorrection(await request("DELETE", "prices", options).finally(reload),
+                                                    price.since_ms || 0));
 }
 
 /** @param {string} subject @param {string} amount @param {string} detail @param {(Node | string)[]} actions */
@@ -226,7 +249,12 @@ async function setPrice(isConfirmed) {
 
     if (!correctsAtOnce && !isConfirmed(questions.filter(Boolean).join("\n")))
         return offerCorrection(replaces);
-    report(await request("PUT", "prices", {}, {...options, ...correction}).finally(reload));
+    const change = await request("PUT", "prices", {}, {...options, ...correction}).finally(reload);
+
+    if (correction)
+        reportCorrection(change, Date.parse(correction.since));
+    else
+        report(change);
     isConfirmed("");
     endCorrection();
     fields.route.value = fields.price.value = "";

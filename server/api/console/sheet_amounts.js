@@ -7,7 +7,8 @@ import {HIDDEN_CHARGES, NO_ROUTE, chargeText, negated, totalChargeText} from "./
  * @typedef {import("./money.js").Charged} Charged
  * @typedef {Charged & {route?: string, minutes: number, to_bill: number}} RouteSums
  *     The item without a route has the rest.
- * @typedef {Charged & {minutes: number, prepaid: number | null, to_bill: number, routes?: RouteSums[]}} Sums
+ * @typedef {Charged & {minutes: number, prepaid: number | null, to_bill: number, routes?: RouteSums[],
+ *                       estimated?: number, not_collected?: number}} Sums
  */
 
 /** @param {string} [route] */
@@ -65,17 +66,20 @@ const orCharge = items => items.every(item => item.charge) ? `, or ${totalCharge
 
 /**
  * Says how much of a bill was on check-outs, so that nobody charges it twice. Returns "" if none was.
- * @param {(Sums & {checkedOut?: Charged & {to_bill: number}})[]} rows
+ * @param {(Sums & {checkedOut?: Charged & {to_bill: number}, changes?: object[]})[]} rows
  */
 export function checkedOutText(rows) {
     const parts = rows.map(row => row.checkedOut).filter(Boolean);
     const [billed, all] = [parts, rows].map(items => items.reduce((sum, item) => sum + item.to_bill, 0));
+    // The charge of the rest cannot be found by subtracting an amount that has changed.
+    const hasChanges = rows.some(row => row.changes && row.changes.length > 0);
 
     if (billed === 0)
         return "";
     return `Check-outs have already billed ${billed.toLocaleString()} of the ${plural(all, "minute")} to bill` +
         `${orCharge(parts)}.` + (billed >= all ? ""
-        : ` That leaves ${plural(all - billed, "minute")}${orCharge([...rows, ...parts.map(negated)])}.`);
+        : ` That leaves ${plural(all - billed, "minute")}` +
+          `${hasChanges ? "" : orCharge([...rows, ...parts.map(negated)])}.`);
 }
 
 /** Identifies a row of a bill, where a phone has one for each user. @param {{of?: string, last_call_ms?: number}} row */
@@ -85,8 +89,9 @@ const keyOf = ({of, last_call_ms: lastCallMs}) => JSON.stringify([of, lastCallMs
  * Returns a bill's rows, each with the part that check-outs have billed.
  * @param {import("./bill_minutes.js").Bill} bill @returns {import("./bill_minutes.js").Row[]}
  */
-export function rowsWithCheckedOut({rows, checked_out: checkedOut}) {
+export function rowsWithCheckedOut({rows, checked_out: checkedOut, changed_check_outs: changes = []}) {
     const parts = new Map((checkedOut ? checkedOut.rows : []).map(part => [keyOf(part), part]));
 
-    return rows.map(row => ({...row, checkedOut: parts.get(keyOf(row))}));
+    return rows.map(row => ({...row, checkedOut: parts.get(keyOf(row)),
+                             changes: changes.filter(({of, label}) => of === row.of && label === row.label)}));
 }

@@ -1,6 +1,5 @@
 #include "replica/ctl/lib/history/bill_charges.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 
@@ -64,15 +63,13 @@ enum ctl_exit bill_charges_load(struct ctl *ctl, enum bill_charges_output output
 struct table_layout bill_charges_layout(const struct table_layout *layout, bool is_priced)
 {
     struct table_layout copy = *layout;
-    struct table_column *end = copy.column;
 
-    if (!is_priced)
-        return copy;
-    assert(layout->column[TABLE_COLUMNS_MAX - 2].title == NULL);
-    while (end->title != NULL)
-        end++;
-    end[0] = (struct table_column){"charge", "charge", TABLE_MONEY};
-    end[1] = (struct table_column){"currency", "currency", TABLE_WORD};
+    if (is_priced) {
+        table_layout_append(&copy,
+                            (struct table_column){"charge", "charge", TABLE_MONEY});
+        table_layout_append(&copy,
+                            (struct table_column){"currency", "currency", TABLE_WORD});
+    }
     return copy;
 }
 

@@ -27,8 +27,11 @@ static json_t *route_row(json_t *row, json_t *sums)
         return NULL;
     }
     (void)json_object_del(copy, "routes");
-    /* This is of the whole phone, so a sum over its routes would count it several times. */
+    /* These are of the whole phone, so a sum over its routes would count them several times. */
     (void)json_object_del(copy, "former_users");
+    (void)json_object_del(copy, "estimated");
+    (void)json_object_del(copy, "not_collected");
+    (void)json_object_del(copy, "billed");
     return copy;
 }
 
