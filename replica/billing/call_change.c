@@ -106,23 +106,34 @@ static struct call_interval interval_of(const struct plan *p)
     return (struct call_interval){ms, ms + length_of(p) * UINT64_C(1000)};
 }
 
-/* Asterisk's own records are of different calls, even if they overlap. A call that was waived or moved
- * away still shows that nothing is missing. */
+/* A call that was moved away still shows that nothing is missing. */
+static bool is_of_phone(const struct event *call, const char *phone)
+{
+    const struct event_correction *c = call->correction;
+
+    return is_text(call->of, phone) ||
+           (c != NULL && c->note != NULL && strcmp(c->note->phone, phone) == 0) ||
+           (c != NULL && c->original != NULL && is_text(c->original->of, phone));
+}
+
+static bool lacks_id(const struct call_note *note)
+{
+    return note != NULL &&
+           (note->origin == CALL_ADDED || note->origin == CALL_ADDED_FORCED);
+}
+
+/* Asterisk's own records are of different calls, even if they overlap. A report of either of its phones
+ * would replace an added call. */
 static bool may_be_same_call(const struct plan *p, const struct event *other)
 {
     const struct event_correction *c = other->correction;
     const struct call_note *its = c != NULL ? c->note : NULL;
-    const bool is_guess =
-                   p->note.origin == CALL_ADDED || p->note.origin == CALL_ADDED_FORCED,
-               is_other_guess = its != NULL && (its->origin == CALL_ADDED ||
-                                                its->origin == CALL_ADDED_FORCED);
-    const char *phone = billed_phone(&p->note);
 
-    if ((!is_guess && !is_other_guess) || !is_text(other->name, p->note.quota) ||
+    if ((!lacks_id(&p->note) && !lacks_id(its)) || !is_text(other->name, p->note.quota) ||
         (its != NULL && its->key.hash == p->note.key.hash))
         return false;
-    if (!is_text(other->of, phone) && !(its != NULL && strcmp(its->phone, phone) == 0) &&
-        !(c != NULL && c->original != NULL && is_text(c->original->of, phone)))
+    if (!is_of_phone(other, billed_phone(&p->note)) &&
+        !(p->note.origin == CALL_ADDED && is_of_phone(other, p->note.phone)))
         return false;
     return call_overlap_ms(interval_of(p), call_interval_of_count(other)) > 0 ||
            (c != NULL && c->original != NULL &&
@@ -271,6 +282,10 @@ json_t *call_change_plan(struct history_host host, const struct history_node *no
     (void)call_key_parse(key, &search.key);
     if (!call_search_find(&search, adds && added.origin == CALL_ADDED_BY_ID, &p.found))
         return NULL;
+    /* Force says that the report which has replaced this call was of another one. */
+    if (adds && added.origin == CALL_ADDED && json_get_true(change, "force") &&
+        p.found.note.key.hash != added.key.hash)
+        p.found = (struct found_call){.exists = false};
     if (p.found.exists)
         p.old = p.found.stored;
     else if (!call_note_parse(key, phone_text(json_get_text(change, "stored", "")),

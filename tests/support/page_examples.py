@@ -11,7 +11,8 @@ EXAMPLE = re.compile(r"(?m)^    tallyctl ([^>\n]*).*\n(?:\n```text\n((?s:.*?))``
 
 
 def without_times(output):
-    return re.sub(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d", "TIME", output)
+    """A call's key begins with its time."""
+    return re.sub(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d|\b[2-9a-z]{16}\b", "TIME", output)
 
 
 def run_examples(test, node, text):

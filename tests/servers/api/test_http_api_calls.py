@@ -76,7 +76,7 @@ class Many(CallsTest):
     def test_more_corrections_than_a_page_holds_are_all_applied(self):
         start_ms = int(time.time() * 1000) - 3_000_000
 
-        with Program(self.server.file("ipc/control")) as node:  # This spares each call its search of the log.
+        with Program(f"{self.server.state}/ipc/control") as node:  # This spares the searches of the log.
             for serial in range(505):
                 add = {"do": "add-call", "phone": "202", "answered": start_ms + 5000 * serial, "seconds": 2}
                 change = node.ask(add)["change"]

@@ -2,6 +2,7 @@
 
 import re
 
+from support.corrected_calls import billed, calls
 from support.documents import text_of
 from support.harness import call
 from support.itemized_calls import meter
@@ -19,7 +20,7 @@ def section(text, title):
 
 
 REPORTS, RULES = manual_page("reports.md"), text_of("replica", "REPORTS.md")
-OWN_TESTS = "Prices", "Your own quotas", "List and dismiss gaps"
+OWN_TESTS = "Prices", "Your own quotas", "List and dismiss gaps", "Correct a call"
 
 
 class BillingPages(TimedTest):
@@ -52,6 +53,13 @@ class BillingPages(TimedTest):
             text = text.replace(section(text, title), "\n")
         results = run_examples(self, pbx, text)
         self.assertEqual({done.stderr for done in results}, {""})
+
+    def test_corrections(self):
+        self.pbx.ctl("phone", "202", "--label", "Sales")
+        meter(self.pbx, "201", 4, "minutes,per=month")
+        text = section(REPORTS, "Correct a call").replace("KEY", calls(self.pbx)[0]["key"])
+        run_examples(self, self.pbx, text.replace("2026-11-23", "2037-11-01"))
+        self.assertEqual(billed(self.pbx), [("201", 3, "added"), ("201", 4, None)])
 
     def test_prices(self):
         meter(self.pbx, "201", 4, "minutes,per=month", "prepaid", route="abroad")

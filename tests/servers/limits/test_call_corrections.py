@@ -136,6 +136,18 @@ class Additions(CorrectionTest):
         correct(self.pbx, self.addition(625, 125, "203"))
         self.assertIn("overlaps", refusal(self.pbx, f"{self.key(-1)} --to 201"))
 
+    def test_an_added_call_vanishes_only_for_a_later_report_and_force_brings_it_back(self):
+        self.report("c1", 60, ago=800)
+        addition = self.addition(1000, 60)
+        key = correct(self.pbx, addition)["key"]
+        correct(self.pbx, f"{key} --to 202")
+        self.assertIn("overlaps", refusal(self.pbx, f"{key} --seconds 180"))
+        correct(self.pbx, f"{key} --to 201")
+        self.report("c2", 30, ago=950)
+        self.assertEqual(billed(self.pbx), [("201", 1, None)] * 2)
+        correct(self.pbx, f"{addition} --force")
+        self.assertEqual(billed(self.pbx), [("201", 1, "added"), *[("201", 1, None)] * 2])
+
     def test_a_late_report_keeps_the_move_of_the_call_that_it_replaces_and_names_its_refund(self):
         self.pay(30)
         key = correct(self.pbx, self.addition(1000, 60))["key"]
@@ -151,6 +163,7 @@ class Additions(CorrectionTest):
     def test_the_command_for_a_lost_report_gives_one_call_whatever_else_arrives(self):
         self.pay(30)
         self.lease("c1", 70)
+        self.assertIn("in progress", refusal(self.pbx, f"{self.key()} --seconds 10"))
         self.assertIn("overlaps", refusal(self.pbx, self.addition(70, 125)))
         correct(self.pbx, self.addition(900, 60))
         logged = self.addition(70, 125) + " --id c1 --cdr c1", self.addition(901, 61) + " --id c2 --cdr c2"

@@ -170,11 +170,11 @@ class Routes(FrontDesk):
         self.assertNotIn("routes", self.http("GET", "phone/stays?phone=201", user="prepaid")["stays"][1])
         self.assert_described()
 
-    def test_a_statement_has_the_route_in_its_last_column_and_not_in_the_call_id(self):
+    def test_a_statement_has_the_route_in_its_own_column_and_not_in_the_call_id(self):
         for options in ["minutes"], ["--stay", "this"]:
             header, first = self.csv("statement", *options, "--of", "201")[:2]
-            self.assertRegex(header, ",number,call_id,text,route$")
-            self.assertRegex(first, r',240,"00442079460000","\.\.[-0-9a-f]{22,}","","abroad"$')
+            self.assertRegex(header, ",number,call_id,text,route,key$")
+            self.assertRegex(first, r',240,"00442079460000","\.\.[-0-9a-f]{22,}","","abroad",\w{16}$')
         rows = self.http("GET", "statements/minutes?of=201")["rows"]
         self.assertEqual([row.get("route") for row in rows], ["abroad", "abroad", "-local", None, None])
         self.assert_described()
@@ -182,7 +182,7 @@ class Routes(FrontDesk):
     def test_a_statement_without_routes_has_no_column_for_them(self):
         for options in ["minutes"], ["--stay", "this"]:
             header, first = self.csv("statement", *options, "--of", "203")[:2]
-            self.assertRegex(header, ",number,call_id,text$")
+            self.assertRegex(header, ",number,call_id,text,key$")
             self.assertIn("call,", first)
 
     def test_a_top_up_of_an_allowance_of_0_pays_for_no_call(self):

@@ -57,7 +57,7 @@ class Advice(MergeTest):
         node.kill()
         node.restore(backup, keep_old=True)
         gap, = gaps(node.start(), "restore")
-        self.assertIn("prepaid credit does not cover", gap["remedy"])
+        self.assertIn("An added call is to bill, so take no credit for it", gap["remedy"])
         self.assertRegex(run_commands(node, gap)[-1].stdout, r"(?m)^total +50 +40 +10$")
 
     def test_a_join_that_leaves_calls_behind_does_not_claim_all_history(self):

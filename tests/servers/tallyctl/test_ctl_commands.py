@@ -22,13 +22,14 @@ WORDS = {"get": ["votes"], "config": ["show"], "count": ["votes"], "add": ["vote
          "backup": ["/nowhere/backup"], "phone": ["anna"], "unlock": ["anna"], "lock": ["anna", "--force"],
          "stays": ["anna"], "check-out": ["anna"],
          "credit": ["bert", "--minutes", "5", "--force"], "top-up": ["bert", "--calls", "5", "--force"],
+         "call": ["--add", "--of", "bert", "--answered", "2026-01-01", "--seconds", "5"],
          "restore": ["/nowhere/backup"],
          "set": ["votes", "9"], "import": [os.path.join(ROOT, "tests", "fuzz", "corpus", "totals_file", "tabs")],
          "retire": ["votes", "--undo"], "close": ["election"], "recall": ["agent"], "remember": ["agent=201"],
          "forget": ["other"], "report": ["votes"], "statement": ["faxes"], "when": ["votes", "1", "--", "true"]}
 # Those that only a running node can do: 3 where it does not run. status ends with 3 as well, and tells.
 ONLINE = {"cluster", "peers", "checkpoint", "count", "add", "set", "retire", "close", "remember", "forget", "lock",
-          "check-out", "credit", "top-up"}
+          "check-out", "credit", "top-up", "call"}
 # doctor's verdict is the machine's, too.
 ANY = {"doctor"}
 # Those that go on until somebody ends them, or something happens: test_watch.py, test_top.py, test_ctl_when_total_reached.py.
