@@ -27,6 +27,7 @@ static bool read_since(const struct call_search *search, uint64_t before_ms, eve
         .kinds = 1U << EVENT_QUOTA | 1U << EVENT_NOTE,
         .unfiltered = true,
         .reads_calls = true,
+        .calls_at_ms = history_node_calls_at_ms(search->node),
         .fn = fn,
         .arg = arg};
     bool ok;

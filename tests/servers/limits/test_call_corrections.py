@@ -166,7 +166,7 @@ class Additions(CorrectionTest):
         self.assertIn("in progress", refusal(self.pbx, f"{self.key()} --seconds 10"))
         self.assertIn("overlaps", refusal(self.pbx, self.addition(70, 125)))
         correct(self.pbx, self.addition(900, 60))
-        logged = self.addition(70, 125) + " --id c1 --cdr c1", self.addition(901, 61) + " --id c2 --cdr c2"
+        logged = self.addition(70, 125) + " --id c1 --cdr c1", self.addition(901, 61) + " --id c2 --number ''"
         for _ in range(2):
             for command in logged:
                 correct(self.pbx, command)

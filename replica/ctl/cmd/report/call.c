@@ -84,7 +84,8 @@ static json_t *request_json(const struct ctl *ctl, unsigned action)
 
         if (text != NULL && options[i].member != NULL)
             json_object_set_new(request, options[i].member,
-                                json_of_bytes(text, strlen(text)));
+                                *text != '\0' ? json_of_bytes(text, strlen(text))
+                                              : json_string(""));
     }
     /* The time is in the zone in which tallyctl prints times. */
     if (action == ADDS && datetime_parse_absolute(
