@@ -13,6 +13,7 @@ s/^(Exec[A-Za-z]+=-?)\+/\1/
 /^ExecStartPre=.*tallyd /{h;d}
 /^StateDirectory=/G
 s|^StateDirectory=([[:graph:]]+)|ExecStartPre=/bin/sh -ec 'mkdir -p /var/lib/\1; cd /var/lib/\1; chmod 700 .; [ -n "`find . -maxdepth 0 -user tally`" ] \|\| chown -R tally:tally .'|
+s|^CacheDirectory=([[:graph:]]+)|ExecStartPre=/usr/bin/install -d -o tally -g tally -m 755 /var/cache/\1|
 /^(StateDirectoryMode|RuntimeDirectoryPreserve)=/d
 
 # Stored sockets can be neither named nor removed, so none are stored. The workers still outlive a restart, and the

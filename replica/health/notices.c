@@ -3,6 +3,7 @@
 #include "common/base/advice.h"
 #include "common/text/quantity.h"
 #include "replica/output/json_get.h"
+#include "replica/phones/unbilled.h"
 
 static json_t *notice(json_t *what, const char *remedy)
 {
@@ -44,6 +45,25 @@ json_t *notice_of_disk(const json_t *status)
             (int)json_integer_value(days) + 1, json_integer_value(days) > 0 ? "s" : ""),
         "free up space, enlarge the disk, or put the backups or an archive on another disk. To "
         "delete old bills instead, set keep-size in [log] of tally.conf, and reload");
+}
+
+json_t *notice_of_billing(const json_t *status)
+{
+    return json_get_true(status, "not_billed")
+               ? notice(json_string(UNBILLED_WHAT " was empty at a recent call"),
+                        UNBILLED_REMEDY ". This warning ends when that phone calls again")
+               : NULL;
+}
+
+json_t *notice_of_lock_file(const json_t *status)
+{
+    const char *error = json_get_text(status, "lock_file_error", NULL);
+
+    return error != NULL
+               ? notice(
+                     json_string(error),
+                     "create that directory, writable for the node and readable for Asterisk")
+               : NULL;
 }
 
 json_t *notice_of_backup(struct last_backup last, uint64_t now_ms)

@@ -3,9 +3,11 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "common/conf/value.h"
 #include "common/request/phone_lock.h"
 #include "common/rules/quota_names.h"
 #include "replica/engine/core/entry_authors.h"
+#include "replica/phones/check_out.h"
 
 static struct msg_request get_of(const struct phone_store *store, const char *quota)
 {
@@ -82,7 +84,8 @@ static bool is_fraud_quota(const void *arg, const char *name)
     return strcmp(name, PHONE_LOCK_QUOTA) == 0;
 }
 
-bool phone_has_only_fraud_count(const struct phone_store *store)
+bool phone_has_only_fraud_count(const struct phone_store *store,
+                                struct stay_other totals[STAY_FRAUD_TOTALS])
 {
     const struct phone_scope scope = {.core = store->core,
                                       .country = store->country,
@@ -90,12 +93,28 @@ bool phone_has_only_fraud_count(const struct phone_store *store)
                                       .quota = {PHONE_LOCK_QUOTA},
                                       .quotas = 1};
     struct phone_facts facts;
+    struct stay_other total;
+    size_t count = 0;
 
     phone_facts_read_totals(&scope, store->phone, &facts);
-    for (size_t i = 0; facts.locked_ms == 0 && i < facts.balances; i++)
-        if (facts.balance[i].amount > 0)
-            return true;
-    return false;
+    for (size_t i = 0;
+         facts.locked_ms == 0 && i < facts.balances && count < STAY_FRAUD_TOTALS; i++)
+        if (facts.balance[i].amount > 0 &&
+            phone_balance_as_other(&facts.balance[i], &total))
+            totals[count++] = total;
+    return count > 0;
+}
+
+bool phone_balance_as_other(const struct phone_balance *b, struct stay_other *total)
+{
+    if (!check_out_can_clear(b->amount))
+        return false;
+    *total = (struct stay_other){.per = stay_quota_of(b->name, b->period).per,
+                                 .amount = (int32_t)b->amount};
+    return total->per != PER_NONE ||
+           (strncmp(b->period, "for=", strlen("for=")) == 0 &&
+            value_number_parse(b->period + strlen("for="), value_period,
+                               &total->for_ms) == ERR_OK);
 }
 
 bool phone_is_used_at(const struct phone_store *store, const struct stay_quota *billed,

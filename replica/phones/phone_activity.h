@@ -16,8 +16,11 @@ void phone_count_ringing(const struct core *core, struct msg_request *write);
 /* Returns true if the phone has no total, and none has changed since the check-out in `note`. */
 bool phone_stay_is_empty(const struct phone_store *store, const struct stay_note *note);
 
-/* Returns true if calls count toward the phone's fraud cap, and have not locked it. */
-bool phone_has_only_fraud_count(const struct phone_store *store);
+/* Returns false unless the balance has a period, and one correction can clear it. */
+bool phone_balance_as_other(const struct phone_balance *b, struct stay_other *total);
+/* Returns true if the phone has totals under the fraud cap, but no lock. It sets totals[] to them. */
+bool phone_has_only_fraud_count(const struct phone_store *store,
+                                struct stay_other totals[STAY_FRAUD_TOTALS]);
 
 /* Returns true if `node` wrote the phone's terms, or one of the totals that its check-out concerns.
  * A `node` of NULL means any other than this one. */

@@ -2,6 +2,7 @@
  * key (of=) under any number of quotas and limits. No I/O. */
 #ifndef REPLICA_PHONES_PHONE_FACTS_H
 #define REPLICA_PHONES_PHONE_FACTS_H
+#include "common/request/phone_lock.h"
 #include "common/rules/phone_terms.h"
 #include "replica/engine/core/core.h"
 #include "replica/engine/core/quotas/quota_period.h"
@@ -47,6 +48,7 @@ struct phone_facts {
     uint64_t
         removed_ms;     /* the time of its removal, if that is its last check-out; or 0 */
     uint64_t locked_ms; /* the time of the toll fraud lock, or 0 */
+    enum lock_bound lock_bound;
     /* A note that may not be read is empty. So are the terms, unless one of them may be. */
     struct phone_setting manual_lock, allowance[ALLOWANCES];
     struct phone_terms terms;

@@ -11,7 +11,6 @@ static_assert((int)NOTICE_CREDIT == (int)ALLOWANCES, "each allowance needs a top
 const char *const notice_topic_names[NOTICE_TOPICS] = {[NOTICE_MINUTES] = MINUTES_QUOTA,
                                                        [NOTICE_CALLS] = CALLS_QUOTA,
                                                        [NOTICE_CREDIT] = PREPAID_QUOTA,
-                                                       [NOTICE_FRAUD_LOCK] = "lock",
                                                        [NOTICE_MANUAL_LOCK] =
                                                            "manual_lock"};
 
@@ -40,16 +39,6 @@ static bool explain_allowance(const struct phone_facts *facts, enum allowance al
             "Set %s=unlimited in Asterisk's globals, keep any entries for phones after a comma, and reload the dialplan.",
             unit, variable, variable);
     return true;
-}
-
-static const char *explain_fraud_lock(const struct phone_terms *terms)
-{
-    if (terms->at_ms == 0)
-        return NOT_KNOWN("lock") "It applies only if TALLY_FRAUD_CAP is set.";
-    return terms->value[TERM_FRAUD] == TERM_NO
-               ? "The toll fraud lock is not in force, because TALLY_FRAUD_CAP was empty at the phone's last call. "
-                 "Set that global in Asterisk, or use tallyctl lock or the console's Lock."
-               : NULL;
 }
 
 #define NOT_LISTED \
@@ -88,10 +77,8 @@ bool phone_notice(const struct phone_facts *facts, enum notice_topic topic,
         return explain_allowance(facts, (enum allowance)topic, message);
     if (topic == NOTICE_CREDIT)
         return explain_credit(facts, message);
-    if (topic == NOTICE_FRAUD_LOCK && facts->locked_ms != 0)
-        text = explain_fraud_lock(&facts->terms);
-    else if (topic == NOTICE_MANUAL_LOCK && facts->manual_lock.state == SETTING_ON &&
-             facts->terms.at_ms == 0)
+    if (topic == NOTICE_MANUAL_LOCK && facts->manual_lock.state == SETTING_ON &&
+        facts->terms.at_ms == 0)
         text = NOT_KNOWN(
             "lock") "It applies if Asterisk sets any rule, such as TALLY_MONTHLY_MINUTES=unlimited, but not on routes that only call tally-minutes.";
     if (text != NULL)

@@ -6,6 +6,7 @@
 #include "replica/billing/call_change.h"
 #include "replica/output/json_get.h"
 #include "replica/output/json_text.h"
+#include "replica/phones/unbilled.h"
 #include "server/history/bill_response.h"
 #include "server/history/events_response.h"
 #include "server/history/operation_response.h"
@@ -36,6 +37,9 @@ static json_t *run_with_prices(struct history_context *c)
     json_t *charges = json_object_get(c->node, "charges"), *response;
     struct prices prices;
 
+    if (c->query.is_bill && json_get_true(c->node, "not_billed"))
+        json_array_append_new(c->warnings, json_pack("{s:s, s:s}", "type", "not_billed",
+                                                     "message", UNBILLED_MESSAGE));
     c->prices = notes != NULL ? &prices : NULL;
     response = prices_load(notes, &prices) ? run_query(c)
                                            : history_context_read_failed(c, ERR_MEMORY);

@@ -44,6 +44,36 @@ class Countries(DoctorTest):
             self.assertEqual([line.partition(":")[0].partition(", which")[0]
                               for line in self.findings("emergency").splitlines()], list(expected))
 
+    def test_a_jump_to_a_missing_priority_fails_and_an_unlisted_number_is_a_warning(self):
+        routes = emergency(*without("112")) + "exten => 555,1,Goto(emergency-trunk,556,11)\n" + OUTBOUND
+        mark = "Set(__TALLY_EMERGENCY=1)\n same => n,"
+        for steps, expected in (("Goto(emergency-trunk,112,11)", "^FAIL .* to 112 .*jumps to emergency-trunk,112,11,"),
+                                ("Goto(emergency-trunk,112,dail)", "^FAIL .* to 112 .*emergency-trunk,112,dail,"),
+                                (f"{mark}Goto(emergency-trunk,112,9)", "^FAIL .* to 112 .*emergency-trunk,112,9,"),
+                                ("Goto(emergency-trunk,0112,1)", "^warn .* to 112 .* sent to the trunk as 0112,"),
+                                (mark + "Dial(PJSIP/${EXTEN:1}@trunk1)", "^warn .* to 112 .* the trunk as 12,"),
+                                ("Goto(emergency-trunk,133,1)", "^$"),
+                                ("Goto(labelled,112,first)\n[labelled]\nexten => 112,1(first),"
+                                 "Goto(emergency-trunk,112,1)", "^$")):
+            self.load(f"{routes}exten => 112,1,{steps}\n")
+            self.assertRegex(findings := self.findings("emergency"), expected)
+            self.assertNotIn("\n", findings)
+
+    def test_the_rules_fail_with_clearglobalvars_and_a_trunk_without_a_payer_is_only_mentioned(self):
+        self.load(emergency(*AUSTRIA) + OUTBOUND)
+        self.assertEqual(self.findings("globals", "payer"), "")
+        self.assertIn("set_var=TALLY_PAYER=no-phone", self.doctor("payer"))
+        self.extend_pjsip("[trunk1](+type=endpoint)\nset_var = TALLY_PAYER=no-phone\n")
+        self.assertEqual(self.doctor("payer"), "")
+        self.load(emergency(*AUSTRIA) + OUTBOUND + "[general]\nclearglobalvars = Yes\n")
+        self.assertRegex(self.findings("globals"), "^FAIL .*clearglobalvars=yes")
+
+    def test_a_price_without_counted_minutes_is_a_warning(self):
+        self.node_.ctl("price", "national", "0.10", "EUR")
+        for minutes in "", "unlimited":
+            self.load(emergency(*AUSTRIA) + OUTBOUND, TALLY_MONTHLY_MINUTES=minutes)
+            self.assertEqual("calls are not billed" in self.findings("prices"), not minutes)
+
     def test_each_number_that_phones_cannot_call_is_named_and_the_exit_code_stays(self):
         def exit_code():
             return run_doctor(self.node_, self.folder, self.office.pbx.chroot, self.office.pbx.ami_port).returncode
@@ -68,7 +98,7 @@ class Countries(DoctorTest):
 
     def test_the_tables_mark_is_no_emergency_route(self):
         self.assertWarnings(ALL_NUMBERS, NO_ROUTE, warning(AUSTRIA, ORDINARY))
-        self.assertWarnings(emergency("988", "9988", "9911") + auto_route("_9.", "${EXTEN:1}"),
+        self.assertWarnings(emergency("988") + emergency("988", "911", digit="9") + auto_route("_9.", "${EXTEN:1}"),
                             warning(["911"], ORDINARY), country="US")
 
     def test_numbers_are_also_checked_with_the_digit_that_all_routes_remove(self):

@@ -68,8 +68,10 @@ class Readme(DocumentedPbxTest):
         self.assertRegex(self.shell.run("tallyctl phone 201"), r"(?s)used 1 of 500.*a credit of 59")
         # The national call does not count toward the fraud cap.
         self.talk("203", BERLIN)
-        for _ in range(10):
-            self.assertEqual(self.office["203"].call(LONDON).result(), OK)
+        for _ in range(30):
+            call = self.office["203"].call(LONDON)
+            self.assertEqual(call.result(), OK)
+            call.hang_up()
         self.assertEqual(self.refusal("203", LONDON), LOCKED)
         hang_up_parties(self.office)
         self.talk("203", "112")
@@ -105,12 +107,12 @@ class Readme(DocumentedPbxTest):
         self.assertIn(f"```dialplan\n{route}```", README)
         self.load(f"[from-internal]\n{emergency}exten => _[+0]X.,1,Set(CALLERID(num)=0305550199)\n{route}"
                   f" same => n,Hangup()\n{emergency_trunk}{variables}{include}")
-        # Eleven calls would lock the phone if they counted as calls abroad.
-        numbers = [*(f"00493055501{n:02}" for n in range(11)), BERLIN, "+491715550100", LONDON, "08001234567", "112"]
+        # 31 calls would lock the phone if they counted as calls abroad.
+        numbers = [*(f"00493055501{n:02}" for n in range(31)), BERLIN, "+491715550100", LONDON, "08001234567", "112"]
         for number in numbers:
             self.talk("201", number)
         self.assertEqual([dialog.number for dialog in self.office.carrier_calls()], numbers)
-        self.assertEqual(self.bill(), ["201 abroad 1 0 1", "201 mobile 1 0 1", "201 national 12 0 12"])
+        self.assertEqual(self.bill(), ["201 abroad 1 0 1", "201 mobile 1 0 1", "201 national 32 0 32"])
         self.assertEqual(len(self.commands - self.unused), 5)
 
     def test_the_examples_work_together(self):
@@ -124,7 +126,7 @@ class Readme(DocumentedPbxTest):
         self.type("systemctl reload")
         self.assertRegex(self.type("tallyctl status"), "^OK")
         self.assertRegex(self.type("tallyctl verify"), "^OK")
-        self.assertEqual(self.bill(), ["201 national 1 1 0", "203 abroad 10 0 10", "203 national 1 0 1"])
+        self.assertEqual(self.bill(), ["201 national 1 1 0", "203 abroad 30 0 30", "203 national 1 0 1"])
         self.check_second_machine()
 
         self.node_.stop()

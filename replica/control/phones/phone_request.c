@@ -241,6 +241,14 @@ json_t *phone_request_done(const struct phone_request *r, const char *warning_ty
                                      : NULL);
 }
 
+void phone_request_add_warning(json_t *response, const char *type, const char *message)
+{
+    if (json_object_get(response, "warnings") == NULL)
+        json_object_set_new(response, "warnings", json_array());
+    json_array_append_new(json_object_get(response, "warnings"),
+                          json_pack("{s:s, s:s}", "type", type, "message", message));
+}
+
 json_t *phone_request_conflict(const char *type, const char *message)
 {
     return json_pack("{s:s, s:s, s:s}", "status", status_name(STATUS_DENIED), "type",

@@ -62,6 +62,7 @@ bool phone_request_may_backdate(const struct timeline *t, uint64_t ms,
 /* Returns {"status", "phone", "changed"}, with a warning unless `message` is NULL. */
 json_t *phone_request_done(const struct phone_request *r, const char *warning_type,
                            const char *message);
+void phone_request_add_warning(json_t *response, const char *type, const char *message);
 /* Returns an error with the status DENIED. */
 json_t *phone_request_conflict(const char *type, const char *message);
 /* Returns the error for a phone that the node does not know, with a suggestion. */

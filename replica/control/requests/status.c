@@ -31,6 +31,8 @@
 #include "replica/health/status_listeners.h"
 #include "replica/output/json_get.h"
 #include "replica/output/json_text.h"
+#include "replica/phones/lock_file.h"
+#include "replica/phones/unbilled.h"
 
 extern const struct control_request control_peers_request;
 
@@ -443,6 +445,10 @@ static json_t *do_status(const struct control_view *view, const json_t *json)
         json_object_set_new(status, "checkpoint_postponed",
                             json_boolean(f->checkpoint_postponed)) != 0 ||
         json_object_set_new(status, "lost_state", json_lost_state()) != 0 ||
+        json_object_set_new(status, "not_billed",
+                            json_boolean(unbilled_site(view->core))) != 0 ||
+        json_object_set_new(status, "lock_file_error",
+                            json_pack("s?", lock_file_error())) != 0 ||
         json_object_set_new(status, "limits", json_limits(view->core)) != 0 ||
         json_object_set_new(status, "asterisks", json_asterisks(view->core)) != 0 ||
         (view->node != NULL && status_settings(status, view->about.cluster) != 0) ||
@@ -492,7 +498,8 @@ static json_t *json_last_backup(void)
 
 static json_t *json_notices(const json_t *status, uint64_t now_ms)
 {
-    return json_pack("[o*, o*, o*, o*]", history_fetch_notice(status),
+    return json_pack("[o*, o*, o*, o*, o*, o*]", notice_of_billing(status),
+                     notice_of_lock_file(status), history_fetch_notice(status),
                      notice_of_disk(status), notice_of_history(status),
                      notice_of_backup(last_backup_read(), now_ms));
 }

@@ -6,10 +6,8 @@
 #include <string.h>
 
 #include "common/base/id.h"
-#include "common/request/phone_lock.h"
 #include "common/request/verb.h"
 #include "replica/ctl/lib/client/component_verb_request.h"
-#include "replica/ctl/lib/client/phone_requests.h"
 #include "replica/ctl/lib/ctl.h"
 
 struct count_args {
@@ -105,10 +103,7 @@ static enum ctl_exit count_run(struct ctl *ctl)
     request = ctl_component_to_json(verb, &given);
     if (request == NULL)
         return ctl_component_reject_encoding(&given);
-    code = submit(ctl, &args, request);
-    if (code == CTL_OK && phone_lock_is_request(&parsed))
-        ctl_phone_warn_of_fraud_lock(ctl, ctl->cmdline->option[CTL_OPT_OF], true);
-    return code;
+    return submit(ctl, &args, request);
 }
 
 const struct ctl_command ctl_count_command = {

@@ -129,6 +129,8 @@ void status_history_print(const json_t *status)
     print_notice("fetch", history_fetch_notice(status));
     print_notice("warning", notice_of_history(status));
     print_notice("warning", notice_of_disk(status));
+    print_notice("warning", notice_of_billing(status));
+    print_notice("warning", notice_of_lock_file(status));
     json_array_foreach(json_object_get(status, "old_logs"), i, dir)
     {
         printf("before join  %s/ in the state directory has this node's earlier data, "

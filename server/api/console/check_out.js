@@ -64,6 +64,7 @@ function warningsOf(preview) {
     const cause = kept.some(total => may("write", total.name)) ? "this check-out cannot" : "your token may not";
 
     return [isUnknown(preview) && `The node does not know ${phone.phone}. Unless it is a new room, check its spelling.`,
+            ...phone.notices.filter(notice => notice.about === "prices").map(notice => notice.message),
             kept.length > 0 && `The next guest starts with ${totalsText(kept, preview)}, which ${cause} reset.`,
     ].filter(Boolean);
 }

@@ -4,11 +4,13 @@ import {$, confirmAction, element, formatTime, notifyWritten, phoneLink, plural,
 import {labelElement} from "./labels.js";
 import {LOCK_QUOTA} from "./quota_totals.js";
 
-/** @typedef {{phone: string, name: string, period: string, since_ms: number}} Lock */
+/** @typedef {{phone: string, name: string, period: string, bound: string, since_ms: number}} Lock */
 /** @typedef {import("./phone.js").Phone} Phone */
 
 const LOCKS_SHOWN = 20;
-const NOTICE_REUSE_MS = 30000;
+export const NO_PHONE = "no-phone"; // The key of the calls that no phone pays for.
+const NO_PHONE_ADVICE = "Calls without a phone have spent their daily minutes under the fraud cap. Check the " +
+    "forwards of incoming calls. Unlock clears this alert, and starts those minutes again.";
 export const MANUAL_LOCK_NOTE = "TALLY_lock";
 export const UNLOCK_ADVICE = "Someone else may be calling on this phone's account. First change its password and " +
     "remove its call forwards, and reload Asterisk (on FreePBX, click Apply Config), or those calls will resume.";
@@ -16,39 +18,22 @@ export const UNLOCK_ADVICE = "Someone else may be calling on this phone's accoun
 /** @param {AbortSignal} signal @returns {Promise<Lock[]>} */
 export const readLocks = signal => listAll("locks", {}, signal);
 
-/** @type {Map<string, {notice: string, dueMs: number}>} By phone. Each entry costs a request. */
-const notices = new Map();
-
-/** Adds the node's notice if the lock is known not to be in force. @param {Lock} lock */
-async function withNotice(lock) {
-    const {phone} = lock;
-
-    if (!notices.has(phone) || notices.get(phone).dueMs < performance.now()) {
-        /** @type {Phone} */
-        const facts = await request("GET", "phone", {phone});
-        const {message = ""} = facts.notices.find(each => each.about === "lock" && each.in_force === false) || {};
-
-        notices.set(phone, {notice: message, dueMs: performance.now() + NOTICE_REUSE_MS});
-    }
-    return {...lock, notice: notices.get(phone).notice};
-}
-
-/** @param {Lock & {notice: string, label?: string}} lock */
-const lockRow = ({phone, label, since_ms: sinceMs, notice}) => element("li", {}, element("div", {}, element(
+/** @param {Lock & {label?: string}} lock */
+const lockRow = ({phone, label, bound, since_ms: sinceMs}) => element("li", {}, element("div", {}, element(
     "p", {className: "usage"}, element("bdi", {className: "key"}, phoneLink(phone)), labelElement(label),
-    element("span", {className: "hint"}, `Since ${formatTime(sinceMs)}`)), element("small", {}, notice)));
+    element("span", {className: "hint"}, `Since ${formatTime(sinceMs)}`)),
+element("small", {}, phone === NO_PHONE ? NO_PHONE_ADVICE : `After too many ${bound}`)));
 
-/** @param {Lock[]} locks @param {Map<string, string>} labels @param {AbortSignal} signal */
-export async function showLocks(locks, labels, signal) {
+/** @param {Lock[]} locks @param {Map<string, string>} labels */
+export function showLocks(locks, labels) {
     const latest = [...locks].sort((a, b) => b.since_ms - a.since_ms).slice(0, LOCKS_SHOWN);
-    const rows = await Promise.all(latest.map(lock => withNotice(lock).catch(() => ({...lock, notice: ""}))));
+    const count = locks.filter(lock => lock.phone !== NO_PHONE).length;
 
-    signal.throwIfAborted();
     $("#locks").hidden = locks.length === 0;
-    setText($("#locks h3"),
-            `${plural(locks.length, "phone")} ${locks.length === 1 ? "is" : "are"} locked for toll fraud` +
+    setText($("#locks h3"), count === 0 ? "Possible toll fraud"
+        : `${plural(count, "phone")} ${count === 1 ? "is" : "are"} locked for toll fraud` +
             (locks.length > LOCKS_SHOWN ? `; these are the latest ${LOCKS_SHOWN}` : ""));
-    renderRows($("#locks"), rows.map(lock => ({...lock, label: labels.get(lock.phone)})), lockRow);
+    renderRows($("#locks"), latest.map(lock => ({...lock, label: labels.get(lock.phone)})), lockRow);
 }
 
 /** @param {"read" | "write"} right */
@@ -60,7 +45,7 @@ export const liftableLocks = ({lock, manual_lock: manual}) => [
     manual && mayManualLock("write") && {kind: "manual", since_ms: manual.since_ms}].filter(Boolean);
 
 /** Says what ends a phone's fraud lock, and who can do that. @param {Phone} phone */
-export const fraudLockAdvice = ({lock}) => !lock ? ""
+export const fraudLockAdvice = ({phone, lock}) => !lock ? "" : phone === NO_PHONE ? NO_PHONE_ADVICE
     : "A fraud lock does not expire, and a top-up does not lift it. " + (may("write", LOCK_QUOTA)
         ? "Change the phone's password, remove its call forwards, and reload Asterisk (on FreePBX, click Apply " +
             "Config). Only then click Unlock."
@@ -84,7 +69,7 @@ export function confirmLock({phone}) {
 }
 
 /** @param {Phone} phone */
-const unlockText = ({lock, manual_lock: manual}) => [
+const unlockText = ({phone, lock, manual_lock: manual}) => phone === NO_PHONE ? NO_PHONE_ADVICE : [
     manual && `${manual.by} locked this phone, ${formatTime(manual.since_ms)}.`,
     manual && lock && "It is also locked for toll fraud.",
     lock && (may("write", LOCK_QUOTA) ? UNLOCK_ADVICE : "Your token may not lift that lock."),

@@ -132,7 +132,8 @@ export async function loadOverview(signal, isPoll) {
     const [usage, locks, labels] = await Promise.all(
         [request("GET", "usage"), readLocks(signal), readLabels(signal, isPoll), isPoll || searchPhones()]);
 
-    await showLocks(locks, labels, signal);
+    signal.throwIfAborted();
+    showLocks(locks, labels);
     showPanel("#trunks", trunksOf(usage.limits, today).filter(trunk => !isBookkeeping(trunk.name, usage)), trunkRow,
               "No calls in the limits that you may see.", TRUNKS_SHOWN);
     showPanel("#denied", denialsIn(usage), deniedRow, "None that you may see.", DENIALS_SHOWN);

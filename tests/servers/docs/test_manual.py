@@ -144,7 +144,7 @@ class Manual(ServerTest):
         self.assertEqual(sorted(self.complete("tallyctl", "help", "ver")), ["verify", "version"])
         self.assertEqual(self.complete(*at, "counters", "--s"), ["--sort"])
         self.assertEqual(self.complete(*at, "backup", "--w"), ["--with-key"])
-        self.assertEqual(self.complete(*at, "backup", node.folder + "/st"), [node.state])
+        self.assertCountEqual(self.complete(*at, "backup", node.folder + "/st"), [node.state, f"{node.state}.locks"])
         self.assertEqual(self.complete(*at, "import", node.conf[:-2]), [node.conf])
         self.assertEqual(self.complete(*at, "set", "h"), ["hits"])
         self.assertEqual(self.complete(*at, "restore", "--key", node.conf[:-2]), [node.conf])

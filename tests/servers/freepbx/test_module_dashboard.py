@@ -22,7 +22,10 @@ class Dashboard(ModuleTest):
         self.assertNotIn("is in force", self.machine.state["notices"]["doctor"])
         self.rules(fraud_max="")
         self.machine.apply_config()
-        self.assertIn("lock is in force, because there is no fraud cap. Set a fraud cap", self.findings())
+        self.assertNotIn("is in force", self.findings())
+        self.rules(fraud_max="", MONTHLY_MINUTES="")
+        self.machine.apply_config()
+        self.assertIn("lock is in force, because no rule is. Set a fraud cap", self.findings())
         self.server.ctl("unlock", "101")
         self.assertNotIn("is in force", self.findings())
 

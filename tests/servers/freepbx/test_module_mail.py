@@ -3,6 +3,7 @@
 import os
 import signal
 
+from support.fraud_budget import SETUP, CappedCall
 from support.freepbx.module_test import ModuleTest
 from support.phones import lock
 
@@ -22,6 +23,15 @@ class MailTest(ModuleTest):
 
 
 class LockMail(MailTest):
+    def test_a_spent_budget_is_mailed_for_an_extension_and_for_calls_without_one(self):
+        self.rules(mail_to=ADDRESS)
+        for phone in "101", "no-phone":
+            CappedCall(self.server, phone, SETUP | {"FRAUD_MINUTES": "0"})
+        self.assertEqual(self.new_subjects(), ["101 (Room 101)", "Possible toll fraud"])
+        own, other = (mail["setBody"] for mail in self.machine.state["mails"])
+        self.assertIn("the fraud cap's minutes", own)
+        self.assertIn("tallyctl unlock no-phone", other)
+
     def test_each_new_lock_is_mailed_once(self):
         lock(self.server, "102")
         self.assertEqual(self.new_subjects(), [])

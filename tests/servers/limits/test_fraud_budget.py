@@ -7,7 +7,7 @@ import pytest
 from support.cluster import Cluster
 from support.fraud_budget import SETUP, CappedCall, minutes_used, use_minutes
 from support.harness import ServerTest, avoid_midnight, eventually
-from support.phones import locked
+from support.phones import describe, locked
 from support.shifted_clock import DAY, HOUR, ShiftedClock
 
 
@@ -50,6 +50,50 @@ class Budget(ServerTest):
             use_minutes(self.server, str(phone), (budget or 9999) - 1)
             self.assertEqual([self.call(str(phone), **settings).ruling for _ in range(2)],
                              ["allowed", "locked" if budget else "allowed"], settings)
+
+    def test_the_phone_shows_its_minutes_and_which_bound_has_locked_it(self):
+        self.call("201").talk(2)
+        self.assertRegex(self.server.ctl("phone", "201").stdout, "used 1 of 30 calls")
+        self.assertRegex(self.server.ctl("phone", "201").stdout, "toll-fraud per=day: used 3 of 480 minutes")
+        self.assertEqual(self.call("201", FRAUD_MINUTES="3").ruling, "locked")
+        self.assertEqual(self.call("202", FRAUD_CAP="0,for=1h,route=abroad").ruling, "locked")
+        for command in ("locks",), ("status",), ("phones", "--locked"):
+            self.assertRegex(self.server.ctl(*command).stdout, "201.* too many minutes\n.*202.* too many calls")
+
+    def test_calls_without_a_phone_raise_an_alert_but_are_refused_only_until_midnight_or_an_unlock(self):
+        def call(route="abroad"):
+            return self.call("no-phone", route, FRAUD_MINUTES="2")
+
+        self.assertFalse(call().talk(2))
+        self.assertEqual((call().ruling, call("national").ruling, locked(self.server)), ("fraud-cap", "allowed", {}))
+        self.server.wait_log("no-phone has spent its daily budget")
+        for command in "locks", "status":
+            self.assertIn("run tallyctl unlock no-phone", self.server.ctl(command).stdout)
+        self.server.ctl("unlock", "no-phone")
+        self.assertNotIn("no-phone", self.server.ctl("status").stdout)
+        self.assertEqual([call().ruling for _ in range(3)], ["allowed", "allowed", "fraud-cap"])
+        self.clock.set(self.clock.now() + DAY)
+        self.assertEqual(call().ruling, "allowed")
+        self.assertIn("unlock no-phone", self.server.ctl("locks").stdout)
+
+    def test_a_check_out_starts_the_minutes_and_calls_again_and_its_undo_restores_them(self):
+        def used():
+            return {each["unit"]: each["amount"] for each in describe(self.server, "201")["balances"]
+                    if each["name"] == "toll-fraud" and each["amount"]}
+
+        for _ in range(2):
+            self.call("201").talk(4)
+        self.server.ctl("check-out", "201", "--force")
+        self.assertEqual(used(), {})
+        for _ in range(2):
+            self.server.ctl("check-out", "201", "--undo", check=False)
+            self.assertEqual(used(), {"calls": 2, "minutes": 10})
+        self.call("201")
+        self.assertEqual(used(), {"calls": 3, "minutes": 11})
+        self.server.ctl("check-out", "201", "--force")
+        self.clock.set(self.clock.now() + 2 * HOUR)
+        self.server.ctl("check-out", "201", "--undo")
+        self.assertEqual(used(), {"minutes": 11})
 
     @pytest.mark.long
     def test_a_month_of_an_export_clerk_a_reception_and_conferences_has_no_refusal(self):

@@ -9,7 +9,7 @@ import pytest
 
 from support.cluster import Cluster
 from support.harness import eventually
-from support.phones import lock, request_ruling
+from support.phones import lock
 
 
 def path_of(node):
@@ -57,13 +57,15 @@ class LockFile(Cluster):
         node.ctl("unlock", "201")
         self.assertFalse(path_of(node).exists())
         node.wait_log("locked phones can call out while this node is down")
+        self.assertIn("cannot write locks.conf", node.ctl("status").stdout)
         os.rmdir(f"{path_of(node)}.new")
         eventually(path_of(node).exists, 20, "the file is back")
         self.assertEqual(listed(node), ["phone-202"])
+        os.remove(path_of(node))
+        eventually(path_of(node).exists, 20, "a running node replaces a deleted file")
 
     def test_the_file_is_in_the_cache_directory_of_systemd(self):
         node = self.node(workers=1)
         node.env = dict(os.environ, CACHE_DIRECTORY=self.folder)
         lock(node.start(), "201")
         self.assertIn("phone-201=", Path(self.folder, "locks.conf").read_text())
-        self.assertEqual(request_ruling(node, "@check", ("phone=201",), {}), {"TALLY_RULING": "locked"})

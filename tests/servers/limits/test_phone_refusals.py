@@ -70,7 +70,8 @@ class Verdict(ServerTest):
         call(self.server, "get", ("toll-fraud", "of=204", "for=3650d"))
         self.server.ctl("get", "toll-fraud", "--of", "204", "--for", "3650d")
         self.assertEqual(causes(self.server, "204"), ["locked", "fraud-cap"])
-        self.assertRegex(describe(self.server, "204")["summary"], r"^Locked since \d\d:\d\d for toll fraud$")
+        self.assertRegex(describe(self.server, "204")["summary"],
+                         r"^Locked since \d\d:\d\d for toll fraud, after too many calls$")
 
     def test_a_wait_that_then_connects_is_no_refusal(self):
         def attempt(channel):

@@ -99,4 +99,4 @@ class Terms(ServerTest):
         self.dial("allowed", BARRED="barred")
         lock(self.server, "204")
         self.dial("locked", BARRED="barred")
-        self.assert_verdict("locked", r"^Locked since \d\d:\d\d for toll fraud$", None)
+        self.assert_verdict("locked", r"^Locked since \d\d:\d\d for toll fraud, after too many calls$", None)

@@ -1,6 +1,8 @@
 """Lists and locks phones in a real browser, and sets their allowances."""
 
 from support.console import ENTER
+from support.fraud_budget import SETUP, CappedCall
+from support.harness import eventually
 from support.hotel_console import CAPPED, HotelConsoleTest
 from support.limit_callers import LimitCall
 from support.phones import describe, dial_out, lock, locked
@@ -30,14 +32,25 @@ class PhoneSettings(HotelConsoleTest):
 
         lock(self.server, "302")
         self.go("overview")
-        self.wait_text("#locks", "not in force")
+        self.wait_text("#locks", "After too many calls")
         self.click("#locks a")
-        self.wait_text("#phone-notices", "TALLY_FRAUD_CAP")
+        self.wait_text("#phone-summary", "for toll fraud")
         self.check_both_layouts("two-locks")
         self.click("#phone-unlock")
         self.confirm("may not lift that lock")
         self.wait_rows("#phone-verdict button", "Add credit", "Lock", "Check out")
-        self.assertEqual((dial_out(self.server, "302", CAPPED), list(locked(self.server))), ("allowed", ["302"]))
+        self.assertEqual((dial_out(self.server, "302", CAPPED), list(locked(self.server))), ("locked", ["302"]))
+
+    def test_the_alert_of_calls_without_a_phone_shows_their_minutes_and_is_cleared_like_a_lock(self):
+        self.assertFalse(CappedCall(self.server, "no-phone", SETUP | {"FRAUD_MINUTES": "2"}).talk(2))
+        self.visit("overview")
+        self.wait_text("#locks", "Calls without a phone have spent")
+        self.click("#locks a")
+        self.wait_text("#phone-view", "2 of 2 minutes used")
+        self.click("#phone-unlock")
+        self.confirm("clears this alert")
+        eventually(lambda: describe(self.server, "no-phone")["lock"] is None, 20, "the alert is cleared")
+        self.assertTrue(CappedCall(self.server, "no-phone", SETUP | {"FRAUD_MINUTES": "2"}).is_up)
 
     def test_an_allowance_is_set_and_removed_and_the_page_says_when_it_is_not_in_force(self):
         self.talk(500)

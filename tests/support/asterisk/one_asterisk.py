@@ -2,16 +2,29 @@
 Requires root. ASTERISK_DIR is the directory into which rig.sh installed Asterisk."""
 
 import atexit
+import contextlib
 import json
 import os
 import re
 import shutil
 import subprocess
+from pathlib import Path
 
 from support.harness import BIN, ROOT, TALLYCTL, ServerTest, free_port, run
 
 RIG = os.path.join(ROOT, "tests", "asterisk", "rig.sh")
 DIRECTORY = os.environ.get("ASTERISK_DIR", "")
+
+
+@contextlib.contextmanager
+def without_clearing_of_globals(path):
+    """The fixtures set clearglobalvars only to separate their tests, so doctor must not see that line."""
+    text = path.read_bytes()
+    path.write_bytes(text.replace(b"\nclearglobalvars=yes\n", b"\n\n"))
+    try:
+        yield
+    finally:
+        path.write_bytes(text)
 
 
 def run_doctor(node, folder, chroot, ami_port, tallyctl=TALLYCTL, options=()):
@@ -23,8 +36,9 @@ def run_doctor(node, folder, chroot, ami_port, tallyctl=TALLYCTL, options=()):
         file.write(f'#!/bin/sh\necho "$2" >>"$0.commands"\n[ "$2" = "config list" ] || exec {console}\n'
                    f'{console} | sed "s| /srv/| {os.path.abspath(chroot)}/srv/|"\n')
     os.chmod(program, 0o755)
-    return run(tallyctl, "--json", "-c", node.conf, "doctor", *options, check=False,
-               env=dict(os.environ, PATH=f"{folder}:{os.environ['PATH']}"))
+    with without_clearing_of_globals(Path(chroot, "srv", f"rig-{ami_port}", "etc", "extensions.conf")):
+        return run(tallyctl, "--json", "-c", node.conf, "doctor", *options, check=False,
+                   env=dict(os.environ, PATH=f"{folder}:{os.environ['PATH']}"))
 
 
 def doctor_findings(node, folder, chroot, ami_port, check):

@@ -7,6 +7,10 @@ namespace FreePBX\modules\Tally;
 /** Says how to lift a toll fraud lock. Only an extension of this PBX has a tab on which to do that. */
 class LockAdvice
 {
+    public const NO_PHONE = 'no-phone';
+    public const NO_PHONE_FINDING = 'Calls that no extension pays for have spent their daily minutes under the fraud '
+        . 'cap, and were refused until midnight. Check the destinations of incoming calls. Then run tallyctl unlock '
+        . 'no-phone.';
     private const NAMES_MAX = 10;
 
     /** @var array<string, string> The display names of this PBX's extensions, by phone. */
@@ -45,10 +49,10 @@ class LockAdvice
     public function findings(array $phones): array
     {
         $groups = [];
-        foreach ($phones as $phone) {
+        foreach (array_diff($phones, [self::NO_PHONE]) as $phone) {
             $groups[$this->remedy($phone)][] = $phone;
         }
-        $findings = [];
+        $findings = in_array(self::NO_PHONE, $phones, true) ? [self::NO_PHONE_FINDING] : [];
         foreach ($groups as $remedy => $group) {
             $findings[] = 'Locked for toll fraud: ' . implode(', ', array_slice($group, 0, self::NAMES_MAX))
                 . (count($group) > self::NAMES_MAX ? ' and others' : '') . ". $remedy";

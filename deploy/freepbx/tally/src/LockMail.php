@@ -29,8 +29,8 @@ class LockMail
         }
         $errors = [];
         try {
-            foreach ($locks as ['phone' => $phone, 'since_ms' => $sinceMs]) {
-                $this->report($phone, $sinceMs);
+            foreach ($locks as $lock) {
+                $this->report($lock['phone'], $lock['since_ms'], $lock['bound'] ?? 'calls');
             }
         } catch (Failure $failure) {
             $errors[] = "{$failure->getMessage()} The module tries again every minute.";
@@ -38,7 +38,7 @@ class LockMail
         (new Notices($this->pbx))->show('mail', 'error', 'Tally could not send an e-mail about a fraud lock', $errors);
     }
 
-    private function report(string $phone, int $sinceMs): void
+    private function report(string $phone, int $sinceMs, string $bound): void
     {
         // FreePBX's keys ignore case, and the node's do not.
         $key = sha1($phone);
@@ -46,11 +46,13 @@ class LockMail
             return;
         }
         $address = $this->mailer->address();
-        if ($address !== '') {
+        if ($address !== '' && $phone === LockAdvice::NO_PHONE) {
+            $this->mailer->send($address, 'Possible toll fraud', LockAdvice::NO_PHONE_FINDING . "\n");
+        } elseif ($address !== '') {
             $advice = new LockAdvice($this->pbx);
             $name = $advice->describe($phone);
             $this->mailer->send($address, "$name is locked for toll fraud", "Tally locked $name at "
-                . date('Y-m-d H:i T', intdiv($sinceMs, 1000)) . ", because it exceeded the fraud cap.\n"
+                . date('Y-m-d H:i T', intdiv($sinceMs, 1000)) . ", because it exceeded the fraud cap's $bound.\n"
                 . "It may have been hacked. Its internal and emergency calls still connect.\n\n"
                 . "{$advice->remedy($phone)}\n");
         }

@@ -34,6 +34,7 @@ struct doctor {
     json_t *billed_routes;
     bool
         has_hidden_routes; /* It may bill further routes, whose names its dialplan does not show. */
+    bool counts_no_minutes; /* Neither its rules nor its own dialplan count any. */
     bool ill;
 };
 

@@ -8,6 +8,7 @@
 #include "replica/ctl/cmd/doctor/doctor.h"
 #include "replica/ctl/lib/history/bill_charges.h"
 #include "replica/ctl/lib/history/history.h"
+#include "replica/phones/unbilled.h"
 
 #define CHECK "prices"
 
@@ -108,6 +109,11 @@ void doctor_prices(struct doctor *d)
     if (doctor_can_list(d, PRICES_LIST) &&
         bill_charges_read_prices(d->ctl, &prices) == CTL_OK && prices_are_set(&prices) &&
         history_get_node(d->ctl, &node) == CTL_OK) {
+        if (d->counts_no_minutes)
+            doctor_warn(d, CHECK, UNBILLED_WHAT " is empty: " UNBILLED_REMEDY);
+        else if (d->billed_routes == NULL && json_get_true(d->status, "not_billed"))
+            doctor_warn(d, CHECK,
+                        UNBILLED_WHAT " was empty at a recent call: " UNBILLED_REMEDY);
         check_calls(d, &prices, &node);
         check_dialplan(d, &prices, node.now_ms);
         if (json_array_size(d->lines) == lines)

@@ -7,6 +7,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/request/phone_lock.h"
 #include "common/text/time_text.h"
 #include "replica/ctl/lib/client/locked_phones.h"
 #include "replica/ctl/lib/exec_user_command.h"
@@ -25,6 +26,7 @@ struct tracked_lock {
     uint64_t since_ms, retry_at_ms;
     unsigned backoff_s;
     enum stage stage;
+    enum lock_bound bound;
     char phone[];
 };
 
@@ -53,6 +55,9 @@ static bool track(struct hook *h, const json_t *listed)
     if ((*lock)->since_ms != since_ms) {
         (*lock)->since_ms = since_ms;
         (*lock)->stage = UNCHECKED;
+        (*lock)->bound = strcmp(json_get_text(listed, "bound", ""), "minutes") == 0
+                             ? LOCK_BY_MINUTES
+                             : LOCK_BY_CALLS;
     }
     return true;
 }
@@ -86,6 +91,7 @@ static bool run_command(const struct hook *h, struct tracked_lock *lock)
     time_text_iso(lock->since_ms, since);
     setenv("TALLY_PHONE", lock->phone, 1);
     setenv("TALLY_SINCE", since, 1);
+    setenv("TALLY_BOUND", lock_bound_name(lock->bound), 1);
     if (exec_command(argv, h->ctl->cwd, STDOUT_FILENO, error)) {
         lock->backoff_s = 0;
         return true;

@@ -5,8 +5,8 @@
 #include "common/rules/phone_setting.h"
 #include "common/text/time_text.h"
 #include "replica/ctl/cmd/phones/lock_hook.h"
+#include "replica/ctl/lib/client/locked_phones.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
-#include "replica/ctl/lib/client/phone_requests.h"
 
 static void print_line(const json_t *lock)
 {
@@ -15,7 +15,8 @@ static void print_line(const json_t *lock)
     time_text_plain(json_get_unsigned(lock, "since_ms"), since);
     for (int at = ctl_print_key(json_get_text(lock, "phone", "")); at < 20; at++)
         putchar(' ');
-    printf(" locked since %.19s\n", since);
+    printf(" locked since %.19s, after too many %s\n", since,
+           json_get_text(lock, "bound", "calls"));
 }
 
 static const struct table_layout layout = {
@@ -32,10 +33,12 @@ static bool add_row(void *arg, const json_t *lock)
 {
     const struct listing *listing = arg;
 
-    table_add(listing->table, lock);
-    if (table_is_text(listing->ctl->format))
-        ctl_phone_warn_of_fraud_lock(listing->ctl, json_get_text(lock, "phone", ""),
-                                     false);
+    if (!locked_phones_is_alert(lock))
+        table_add(listing->table, lock);
+    else if (table_is_text(listing->ctl->format))
+        puts(NO_PHONE_ALERT);
+    else
+        ctl_complain("warning: " NO_PHONE_ALERT);
     return !ctl_out_broken();
 }
 
@@ -83,7 +86,8 @@ const struct ctl_command ctl_locks_command = {
     .description =
         "Omits the manual locks of tallyctl lock; tallyctl phones --locked lists both.\n"
         "With --run, waits for locks, and runs the shell command until it has succeeded\n"
-        "once for each. It gets the phone in $TALLY_PHONE and the time in $TALLY_SINCE.\n\n"
+        "once for each. It gets the phone in $TALLY_PHONE, the time in $TALLY_SINCE,\n"
+        "and `calls` or `minutes` in $TALLY_BOUND.\n\n"
         "Example:\n"
         "  tallyctl locks\n",
     .option = {{CTL_OPT_FORMAT, CTL_FORMAT_HELP},

@@ -1,5 +1,8 @@
 #include "replica/ctl/lib/client/locked_phones.h"
 
+#include <string.h>
+
+#include "common/request/phone_lock.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 
 enum { TIMEOUT_MS = 3000 };
@@ -21,4 +24,9 @@ json_t *locked_phones_fetch(struct ctl_node *node)
     }
     json_decref(page);
     return locks;
+}
+
+bool locked_phones_is_alert(const json_t *lock)
+{
+    return strcmp(json_get_text(lock, "phone", ""), PHONE_NONE) == 0;
 }

@@ -208,6 +208,22 @@ static void check_emergency(struct doctor *d, struct dialplan_console *console,
     json_decref(search.entries);
 }
 
+static void check_rules_setup(struct doctor *d, const struct features *used,
+                              struct dialplan_console *console)
+{
+    if (used->clears_globals)
+        doctor_say(
+            d, "globals",
+            "remove clearglobalvars=yes from [general] in extensions.conf, and reload the dialplan",
+            "calls pass the rules unchecked and unbilled during each reload of the dialplan, because clearglobalvars=yes deletes their settings meanwhile");
+    /* A branch's trunk may be meant to pay, so this is no warning. */
+    if (!used->names_payer && !freepbx_is_present(console))
+        doctor_say(
+            d, "payer", NULL,
+            "a trunk pays for the calls that the dialplan forwards, and can be locked like a phone. "
+            "To prevent that, give a carrier's endpoint the line set_var=TALLY_PAYER=no-phone");
+}
+
 static void check_features(struct doctor *d, struct dialplan_console *console,
                            struct modules *modules, const char *globals)
 {
@@ -229,6 +245,9 @@ static void check_features(struct doctor *d, struct dialplan_console *console,
         doctor_rule_phones(d, globals, console_output(console, "pjsip list endpoints"));
     doctor_check_site_prefix(d, globals, configs, console);
     tone_check(d, globals);
+    d->counts_no_minutes = !used.rules.metered && !used.own_meters;
+    if (used.rules.any)
+        check_rules_setup(d, &used, console);
     if (used.rules.any)
         rules_versions_check_asterisk(d, console_output(console, "core show settings"));
     if (used.rules.any || used.minutes || used.country_table) {

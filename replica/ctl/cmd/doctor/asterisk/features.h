@@ -7,14 +7,17 @@
 
 struct features {
     struct outbound_rules rules;
-    bool freepbx;       /* The include file for FreePBX is loaded. */
-    bool subroutines;   /* Calls run any of Tally's subroutines. */
-    bool watcher;       /* Limits use the watcher. */
-    bool minutes;       /* Calls get a meter or a guard. */
-    bool tone;          /* A tone precedes a cut-off. */
-    bool payer;         /* A route runs tally-phone, itself or through tally-rules. */
-    bool dials_uri;     /* A step names a SIP URI, or an endpoint's contacts. */
-    bool country_table; /* Plain Asterisk has loaded one. The caller sets this. */
+    bool freepbx;        /* The include file for FreePBX is loaded. */
+    bool subroutines;    /* Calls run any of Tally's subroutines. */
+    bool watcher;        /* Limits use the watcher. */
+    bool minutes;        /* Calls get a meter or a guard. */
+    bool tone;           /* A tone precedes a cut-off. */
+    bool payer;          /* A route runs tally-phone, itself or through tally-rules. */
+    bool dials_uri;      /* A step names a SIP URI, or an endpoint's contacts. */
+    bool own_meters;     /* The site's dialplan calls tally-minutes. */
+    bool names_payer;    /* An endpoint sets TALLY_PAYER. */
+    bool clears_globals; /* extensions.conf has clearglobalvars=yes. */
+    bool country_table;  /* Plain Asterisk has loaded one. The caller sets this. */
 };
 
 /* `globals` and `configs` are the output of "dialplan show globals" and "config list". */

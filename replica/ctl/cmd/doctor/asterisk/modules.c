@@ -34,6 +34,7 @@ static const char *const request_modules[] = {
 static const char *const freepbx_modules[] = {"app_playback", "func_dialplan", NULL};
 static const char *const minutes_modules[] = {"app_verbose", "func_config",
                                               "func_devstate", "func_hangupcause", NULL};
+static const char *const outage_modules[] = {"func_config", "func_db", NULL};
 /* Without PJSIP, no call uses this module, and it would not load. */
 static const char *const endpoint_modules[] = {"func_pjsip_endpoint", NULL};
 /* Without this module, the rules take an endpoint's emergency mark for that of a route. */
@@ -187,6 +188,8 @@ void modules_warn_of_others(struct modules *m, const struct features *used)
         warn_of_missing(m, guard_modules, "cut-offs after a transfer");
     if (used->tone)
         warn_of_missing(m, tone_modules, "the warning tone");
+    if (used->rules.any)
+        warn_of_missing(m, outage_modules, "locks while Tally is down");
     warn_of_audio(m, used);
 }
 
