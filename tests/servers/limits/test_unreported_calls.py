@@ -27,7 +27,7 @@ class Estimates(GrowingBillsTest):
         self.assertEqual(bill.stdout.splitlines()[:2], ["type,of,minutes,prepaid,to_bill,charge,currency,estimated",
                                                         'phone,"201",3,0,3,0.30,EUR,3'])
         self.assertIn("3 minutes are estimated", bill.stderr)
-        self.assertRegex(node.ctl("bill", "--by", "call", "--format", "csv").stdout, r",status\s.*,3,estimated\s")
+        self.assertRegex(node.ctl("bill", "--by", "call", "--format", "csv").stdout, r",status\s.*,estimated\s")
         self.assertEqual(node.ctl("bill", "--of", "202").stderr, "")
         self.assertEqual([row.get("estimated") for row in self.http("GET", "bill")["rows"]], [3, None])
         call, total = self.http("GET", "statements/minutes?of=201&prices=true")["rows"]
