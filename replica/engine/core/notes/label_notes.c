@@ -6,7 +6,6 @@
 #include "common/rules/phone_labels.h"
 #include "common/rules/timeline.h"
 #include "replica/engine/core/internal.h"
-#include "replica/engine/core/notes/call_notes.h"
 
 /* A call has the label of its answer, but is logged when it ends. */
 enum { CALL_MAX_MS = 24 * 3600 * 1000 };
@@ -148,7 +147,7 @@ void core_expire_former_labels(struct core *core, uint64_t erased_ms)
     if (note_index_of(core)->erased_ms == erased_ms)
         return;
     note_index_of(core)->erased_ms = erased_ms;
-    call_notes_schedule_erased(core);
+    note_store_erase(core, phone_note_names[PHONE_NOTE_CALL]);
     while (ordered_map_next(notes, at.key, at.key_len, &at) &&
            has_name(at.key, at.key_len, name))
         if (note_winner(entries_in(at.value), &winner) && winner.text_len > 0 &&

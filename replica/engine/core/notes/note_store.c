@@ -7,7 +7,6 @@
 #include "common/base/minmax.h"
 #include "replica/engine/core/capacity.h"
 #include "replica/engine/core/internal.h"
-#include "replica/engine/core/notes/call_notes.h"
 #include "replica/engine/core/notes/label_notes.h"
 #include "replica/engine/core/notes/legacy_claims.h"
 
@@ -197,6 +196,34 @@ static uint64_t drop_time(const struct entry *entry)
                                         : UINT64_MAX);
 }
 
+/* The name in a key ends with a zero byte. */
+static bool has_erased_name(const struct core *core, const char *key, size_t len)
+{
+    const char *name = note_index_of(core)->erased_name;
+
+    return name != NULL && len > strlen(name) && memcmp(key, name, strlen(name) + 1) == 0;
+}
+
+static bool is_erased(const struct core *core, const char *key, size_t len,
+                      const struct entry *winner)
+{
+    return winner->requested_ms < note_index_of(core)->erased_ms &&
+           winner->text_len > 0 && has_erased_name(core, key, len);
+}
+
+void note_store_erase(struct core *core, const char *name)
+{
+    struct ordered_map_cursor at = {.key = name, .key_len = (uint8_t)strlen(name)};
+    struct entry winner;
+
+    note_index_of(core)->erased_name = name;
+    while (ordered_map_next(state_of(core), at.key, at.key_len, &at) &&
+           has_erased_name(core, at.key, at.key_len))
+        if (note_winner(entries_in(at.value), &winner) &&
+            is_erased(core, at.key, at.key_len, &winner))
+            ordered_map_schedule(state_of(core), at.key, at.key_len, 0, false);
+}
+
 /* The examination of one key. */
 struct visit {
     struct core *core;
@@ -294,9 +321,8 @@ static void drop_obsolete(struct visit *v)
         if (is_due(v, after(loser.requested_ms, OUTRANKED_MS)) && stable &&
             may_drop(v, &loser))
             note_drop(v->core, &v->key, &loser);
-    drop_ms = call_notes_is_erased(v->core, v->key.bytes, v->key.len, &winner)
-                  ? v->now_ms
-                  : drop_time(&winner);
+    drop_ms = is_erased(v->core, v->key.bytes, v->key.len, &winner) ? v->now_ms
+                                                                    : drop_time(&winner);
     if (winner.text_len > 0 && label_notes_is_erased(v->core, &v->key)) {
         drop_ms = v->now_ms;
         stable = stable && label_notes_is_oldest(v->core, &v->key);

@@ -19,10 +19,15 @@ struct note_index {
     /* The map's version at the start of the latest barrier, and of the latest completed
      * one (core_begin_barrier()). */
     uint64_t barrier_version, stable_version;
-    uint64_t erased_ms; /* the argument of core_expire_former_labels(), or 0 */
+    uint64_t erased_ms;      /* the argument of core_expire_former_labels(), or 0 */
+    const char *erased_name; /* the argument of note_store_erase(), or NULL */
 };
 
 extern const struct store note_store;
+
+/* Lets garbage collection drop the notes of this name that have a key and were stored before erased_ms.
+ * Call it when that time changes. The name must be a constant, and the same in every call. */
+void note_store_erase(struct core *core, const char *name);
 
 struct note_index *note_index_of(const struct core *core);
 /* Return the key's durable entries, or its entries after the pending block. */
