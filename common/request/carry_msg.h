@@ -11,7 +11,10 @@
  *   for_ms    the wall-clock time at which the record expires, or 0
  *   old       the cursor's key
  *   max       the item's number; 0 deletes the cursor
- *   amount    the difference between that number and the expected value of the cursor */
+ *   amount    the difference between that number and the expected value of the cursor
+ *
+ * For the report of a call, `id` is that of its request, and the record's tag is the key that it had in
+ * the former log. The node stores its amount as a sum, and a receipt for its id. */
 #ifndef COMMON_REQUEST_CARRY_MSG_H
 #define COMMON_REQUEST_CARRY_MSG_H
 

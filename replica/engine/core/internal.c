@@ -87,6 +87,11 @@ uint64_t core_receipts_ms(const struct core *core)
     return ms > 0 && ms < CORE_RECEIPTS_MS ? ms : CORE_RECEIPTS_MS;
 }
 
+size_t core_requests_max(const struct core *core)
+{
+    return core->config.requests;
+}
+
 uint64_t core_quota_ids_ms(const struct core *core)
 {
     return core->config.quota_ids_ms > 0 ? core->config.quota_ids_ms : CORE_QUOTA_IDS_MS;

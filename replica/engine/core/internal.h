@@ -47,6 +47,8 @@ bool core_may_write(const struct core *core, uint8_t level);
 uint64_t core_quota_ids_ms(const struct core *core);
 /* Returns how long a quota remembers the ids of corrections, in milliseconds. */
 uint64_t core_receipts_ms(const struct core *core);
+/* Returns config.requests, which also limits the reports that quotas remember. */
+size_t core_requests_max(const struct core *core);
 /* Returns true if every call that still holds a slot at this node got it from this run. */
 bool core_earlier_calls_ended(const struct core *core);
 /* Returns true if `stream` (a chain of log blocks) was written by a member whose slots no

@@ -11,6 +11,8 @@ struct id core_quota_correction_id(const struct core *core,
 /* Returns true if this node knows the id of a correction, whatever its amount, or of a reset. A
  * reset has no receipt, and is known for CORE_QUOTA_IDS_MS. */
 bool core_quota_remembers(const struct core *core, const struct msg_request *write);
+/* Returns true if this request of VERB_CHARGE (call_report.h) would change a total. */
+bool core_quota_charge_is_due(const struct core *core, const struct msg_request *charge);
 /* Returns how long receipts are kept: 31 days, or with erase-history at most keep-time. */
 uint64_t core_quota_receipts_ms(const struct core *core);
 

@@ -7,10 +7,14 @@
 /* The pointers are valid only during the callback. */
 struct exported_quota {
     const char *name, *of;
-    /* The sum of one window, as compaction writes it, or the receipt of a payment. No report
-     * shows either. */
+    enum {
+        EXPORTED_SUM,            /* of one window, without its reports */
+        EXPORTED_REPORT,         /* of a call, which Asterisk may still repeat */
+        EXPORTED_RECEIPT,        /* of a payment */
+        EXPORTED_REPORT_RECEIPT, /* from an earlier merge; it does not depend on a key */
+    } kind;
     struct msg_text record;
-    const struct id *receipt_id; /* NULL for a sum */
+    struct id id; /* not of a sum */
     uint64_t ends_ms;
     bool has_expired; /* by core_wall() */
 };

@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "common/base/log.h"
+#include "common/request/call_report.h"
 #include "replica/engine/block/forks.h"
 #include "replica/engine/block/stream_mark.h"
 #include "replica/engine/block/streams.h"
@@ -92,7 +93,7 @@ enum err node_count(struct node *node, const struct msg_request *request,
     node_set_wall(node, now);
     if (request->verb == VERB_LIMIT || request->is_report ||
         (request->verb == VERB_COUNT && msg_names_quota(request)))
-        set_calendar(node, now.wall_ms);
+        set_calendar(node, call_report_count_ms(request, now.wall_ms));
     if (request->next_count != NULL)
         return count_report(node, request, completion_id, now);
     verdict =
@@ -279,11 +280,13 @@ bool node_must_seal(const struct node *node)
     return core_must_seal(node->core) && wal_room(node->wal) >= BLOCK_FIXED_MAX;
 }
 
-/* A node's first block makes it a member, which no longer waits to catch up with peers. Only a caller is reason enough for that. */
+/* A node's first block makes it a member, which no longer waits to catch up with peers. Only a caller is reason enough for that,
+ * with a count or with a running call. */
 static bool writes_unasked(const struct node *node)
 {
     return core_gathered(node->core) || core_has_joined(node->core) ||
-           (core_is_open(node->core) && core_position(node->core).number > 0);
+           (core_is_open(node->core) &&
+            (core_position(node->core).number > 0 || core_expects_counts(node->core)));
 }
 
 static void log_eviction(struct node *node)

@@ -8,13 +8,14 @@
 enum quota_carry_state {
     QUOTA_CARRY_DUE,
     QUOTA_CARRY_DONE,    /* It has been applied, perhaps in the pending block. */
+    QUOTA_CARRY_LATER,   /* It must wait until the pending block is written. */
     QUOTA_CARRY_INVALID, /* It is malformed, or an earlier item is missing. */
 };
 enum quota_carry_state quota_carry_check(const struct core *core,
                                          const struct msg_request *request);
 
 /* Returns true if the request's record changes a total, and therefore needs key space. */
-bool quota_carry_has_sum(const struct msg_request *request);
+bool quota_carry_has_sum(const struct core *core, const struct msg_request *request);
 
 enum { QUOTA_CARRY_OPS_MAX = 4 };
 /* Adds the ops of a request that is due to the pending block. */

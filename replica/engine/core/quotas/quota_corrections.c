@@ -3,7 +3,7 @@
 #include "replica/engine/core/counter_revision.h"
 #include "replica/engine/core/internal.h"
 #include "replica/engine/core/peer_rules.h"
-#include "replica/engine/core/quotas/quota_internal.h"
+#include "replica/engine/core/quotas/quota_reports.h"
 #include "replica/engine/core/request_key.h"
 
 struct id core_quota_correction_id(const struct core *core,
@@ -29,6 +29,15 @@ bool core_quota_remembers(const struct core *core, const struct msg_request *wri
     return quota_target_record(&target, resolved) != NULL ||
            quota_receipt_find(core, resolved, quota_named_period(resolved)).original !=
                NULL;
+}
+
+bool core_quota_charge_is_due(const struct core *core, const struct msg_request *charge)
+{
+    struct request_key storage;
+
+    return quota_report_next_due(
+               core, request_key_resolve(core, &limits_component, charge, &storage),
+               NULL) != NULL;
 }
 
 uint64_t core_quota_receipts_ms(const struct core *core)

@@ -6,6 +6,7 @@
  *   quota_period.c      the length and precision of periods
  *   quota_legacy.c      the records of version 0.1.0
  *   quota_receipts.c    the ids of corrections, which outlast their records
+ *   quota_reports.c     which reports of calls change a total, and how long they are remembered
  *   quota_compaction.c  writes and drops records; merges counts whose ids have expired
  *   quota_listing.c     listings and statistics */
 #ifndef REPLICA_ENGINE_CORE_QUOTAS_QUOTA_INTERNAL_H
@@ -21,6 +22,9 @@ enum {
     QUOTA_SAME_CALL_MS = 1000,
     /* While a key has a total, it keeps the last record of this many periods. */
     QUOTA_RECENT_PERIODS = 4,
+    /* Request ids expire in so many steps per lifetime, so that many counts share the block
+     * and the sync of their compaction. An id lasts up to one step longer. */
+    QUOTA_EXPIRY_STEPS = 10,
 };
 
 /* The period that a request refers to. */

@@ -3,6 +3,12 @@
 #include <assert.h>
 #include <string.h>
 
+/* Version 0.12.0 must read a report as a count, and its encoding has no spare field. So a report has
+ * milliseconds in place of seconds, which no time in seconds reaches, and a charge has this tag. */
+#define REPORT_MIN_MS UINT64_C(100000000000)
+static const char charge_tag[] = "check-out undone";
+enum { CHARGE_TAG_LEN = sizeof charge_tag - 1 };
+
 /* The encoding has no zero byte after since_s.
  * The number is therefore shifted to skip 0, as is the type. */
 uint8_t quota_value_write(const struct quota_value *value, const struct msg_text *reason,
@@ -12,13 +18,15 @@ uint8_t quota_value_write(const struct quota_value *value, const struct msg_text
 
     write_varint(&w, (uint64_t)value->amount);
     write_varint(&w, (uint64_t)value->max);
-    write_varint(&w, value->since_s);
+    write_varint(&w, quota_is_report(value) ? value->answered_ms : value->since_s);
     if (value->type != QUOTA_LEGACY || value->amount <= 0) {
         write_varint(&w, (value->stale_s != 0 ? QUOTA_DATED : value->type) + 1);
         if (value->stale_s != 0)
             write_varint(&w, value->stale_s);
         write_svarint(&w, value->number + (value->number >= 0));
-        if (reason != NULL && reason->len > 0)
+        if (value->is_charge)
+            write_bytes(&w, charge_tag, CHARGE_TAG_LEN);
+        else if (reason != NULL && reason->len > 0)
             write_bytes(&w, reason->bytes, reason->len);
     }
     assert(!w.full);
@@ -55,6 +63,12 @@ struct quota_value quota_value_read_reason(const char *bytes, uint8_t len,
     if (r.bad || !is_total(value.amount) || !is_total(value.number) || value.max < 0)
         return (struct quota_value){.type = QUOTA_LEGACY, .amount = 1, .number = 1};
     *reason = (struct msg_text){(const char *)r.at, (uint8_t)r.left};
+    if (value.since_s >= REPORT_MIN_MS && !quota_is_marker(value.type)) {
+        value.answered_ms = value.since_s;
+        value.since_s /= 1000;
+        value.is_charge =
+            r.left == CHARGE_TAG_LEN && memcmp(r.at, charge_tag, CHARGE_TAG_LEN) == 0;
+    }
     return value;
 }
 

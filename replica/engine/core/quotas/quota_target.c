@@ -103,10 +103,11 @@ uint64_t quota_expiry_of(const struct core *core, const struct quota_target *t,
     const struct calendar *calendar = &t->index->calendar;
 
     if (t->period >= QUOTA_DURATION) {
-        const uint64_t ends_ms = core_wall(core) + t->period - QUOTA_DURATION;
+        const uint64_t at_ms = call_report_count_ms(request, core_wall(core)),
+                       ends_ms = at_ms + t->period - QUOTA_DURATION;
 
         if (request->rolling)
-            return quota_rolling_expiry(core_wall(core), t->period - QUOTA_DURATION);
+            return quota_rolling_expiry(at_ms, t->period - QUOTA_DURATION);
         return open_ms == 0 ? ends_ms : min_u64(open_ms, ends_ms);
     }
     if (t->period - QUOTA_CALENDAR < CALENDAR_UNITS)

@@ -17,7 +17,8 @@
 static inline bool quotas_handle(const struct msg_request *request)
 {
     return request->verb == VERB_COUNT || request->verb == VERB_GET ||
-           request->verb == VERB_FORGET || request->verb == VERB_CARRY;
+           request->verb == VERB_FORGET || request->verb == VERB_CARRY ||
+           request->verb == VERB_CHARGE;
 }
 
 /* ---- the quotas' part of struct component ---- */

@@ -228,7 +228,8 @@ static void count_record(void *count, const struct exported_quota *quota)
     ++*(uint64_t *)count;
 }
 
-static void carry_sum(struct merge_writer *w, const struct exported_quota *quota)
+/* Carries a sum or a report. */
+static void carry_usage(struct merge_writer *w, const struct exported_quota *quota)
 {
     char key[OF_MAX_BYTES];
     struct msg_request *request = merge_writer_carry(
@@ -236,14 +237,17 @@ static void carry_sum(struct merge_writer *w, const struct exported_quota *quota
         merge_rename_key(&w->rename, phone_text(quota->of), key), quota->record);
 
     request->for_ms = quota->ends_ms;
+    if (quota->kind == EXPORTED_REPORT)
+        request->id = quota->id;
     merge_writer_match_spellings(w, request);
 }
 
 static void carry_receipt(struct merge_writer *w, const struct exported_quota *quota)
 {
-    struct id id = *quota->receipt_id;
+    struct id id = quota->id;
 
-    if (merge_rename_receipt(&w->rename, quota->name, &id))
+    if (quota->kind == EXPORTED_REPORT_RECEIPT ||
+        merge_rename_receipt(&w->rename, quota->name, &id))
         merge_writer_carry(w, phone_text(quota->name), phone_text(quota->of),
                            quota->record)
             ->id = id;
@@ -253,13 +257,13 @@ static void carry_record(void *arg, const struct exported_quota *quota)
 {
     struct merge *m = arg;
 
-    m->counts.totals += !quota->has_expired && quota->receipt_id == NULL;
+    m->counts.totals += !quota->has_expired && quota->kind == EXPORTED_SUM;
     if (!merge_writer_next_is_due(&m->writer) || quota->has_expired)
         return;
-    if (quota->receipt_id != NULL)
-        carry_receipt(&m->writer, quota);
+    if (quota->kind == EXPORTED_SUM || quota->kind == EXPORTED_REPORT)
+        carry_usage(&m->writer, quota);
     else
-        carry_sum(&m->writer, quota);
+        carry_receipt(&m->writer, quota);
 }
 
 static void merge_totals(struct merge *m)
