@@ -41,6 +41,7 @@ struct kind {
 };
 
 extern const struct kind kind_node, kind_cluster, kind_notes, kind_limits, kind_quotas,
-    kind_leases, kind_joins, kind_month, kind_quiet, kind_stays, kind_authors, kind_fetch;
+    kind_leases, kind_joins, kind_month, kind_quiet, kind_stays, kind_authors, kind_fetch,
+    kind_calls;
 
 #endif

@@ -36,6 +36,7 @@ static const char usage[] =
     "  --stays         a year of one hotel room, with concurrent and interrupted check-outs\n"
     "  --authors       one node whose blocks mix the requests of calls and people\n"
     "  --fetch         40 days of four nodes that fetch skipped history, and exchange their gaps\n"
+    "  --calls         ten days of metered calls, with crashes, late reports, check-outs and a merge\n"
     "Options:\n"
     "  --step N        take every Nth seed of the range. The clusters of 1, 4, 7 and so on have an\n"
     "                  etcd if they have several nodes: --seeds 1..30000 --step 3\n"
@@ -458,6 +459,7 @@ static void parse(struct options *o, int argc, char **argv)
                                           {"quiet", no_argument, NULL, 'q'},
                                           {"stays", no_argument, NULL, 'Y'},
                                           {"authors", no_argument, NULL, 'A'},
+                                          {"calls", no_argument, NULL, 'B'},
                                           {"fetch", no_argument, NULL, 'F'},
                                           {"month", no_argument, NULL, 'a'},
                                           {"hours", required_argument, NULL, 'h'},
@@ -514,6 +516,9 @@ static void parse(struct options *o, int argc, char **argv)
             break;
         case 'F':
             o->sim.kind = &kind_fetch;
+            break;
+        case 'B':
+            o->sim.kind = &kind_calls;
             break;
         case 'Y':
             o->sim.kind = &kind_stays;

@@ -16,6 +16,7 @@ static const char *const of_quiet[] = {QUIET_MUTANTS(MUTANT_TEXT)};
 static const char *const of_stays[] = {STAYS_MUTANTS(MUTANT_TEXT)};
 static const char *const of_authors[] = {AUTHORS_MUTANTS(MUTANT_TEXT)};
 static const char *const of_fetch[] = {FETCH_MUTANTS(MUTANT_TEXT)};
+static const char *const of_calls[] = {CALLS_MUTANTS(MUTANT_TEXT)};
 
 /* Few seeds notice these mutants. The search begins with one that did; if the code has changed since, it continues with
  * similar seeds (see SEED_PERIOD). `sim --mutants` prints the seeds to write here. */
@@ -189,6 +190,8 @@ const struct mutant_names mutants_of_authors = {of_authors,
                                                 sizeof of_authors / sizeof *of_authors};
 const struct mutant_names mutants_of_fetch = {of_fetch,
                                               sizeof of_fetch / sizeof *of_fetch};
+const struct mutant_names mutants_of_calls = {of_calls,
+                                              sizeof of_calls / sizeof *of_calls};
 
 /* MUTANT_none for NULL, and for what the disk breaks. */
 static enum mutant find(const char *name)

@@ -30,13 +30,21 @@ static void ignore_make(void *arg, uint64_t takes_ms)
     (void)arg, (void)takes_ms;
 }
 
-struct node_config lone_node_config(uint64_t seed, uint64_t keep_ms,
-                                    struct simdisk **disk)
+struct disk *lone_node_disk(uint64_t seed, struct simdisk **disk)
 {
     static const struct simdisk_watch watch = {.writes = ignore_write,
                                                .synced = ignore_file,
                                                .removes = ignore_file,
                                                .make_begins = ignore_make};
+
+    *disk = simdisk_new(seed, &watch);
+    simdisk_keep_renamed(*disk);
+    return simdisk_interface(*disk);
+}
+
+struct node_config lone_node_config(uint64_t seed, uint64_t keep_ms,
+                                    struct simdisk **disk)
+{
     struct node_config config = {.core = {.crypto = &crypto_fast,
                                           .node_name = "node",
                                           .items_max = LONE_NODE_ITEMS_MAX,
@@ -54,9 +62,7 @@ struct node_config lone_node_config(uint64_t seed, uint64_t keep_ms,
     uint8_t key_seed[crypto_sign_SEEDBYTES];
 
     rng_seed(&random_source, seed, 24);
-    *disk = simdisk_new(seed, &watch);
-    simdisk_keep_renamed(*disk);
-    config.disk = simdisk_interface(*disk);
+    config.disk = lone_node_disk(seed, disk);
     random_bytes(key_seed, sizeof key_seed);
     crypto_sign_seed_keypair(config.core.key.public.byte, config.core.key.secret,
                              key_seed);

@@ -10,6 +10,9 @@
 struct node_config lone_node_config(uint64_t seed, uint64_t keep_ms,
                                     struct simdisk **disk);
 
+/* Returns the interface of a new, empty disk. The caller frees *disk. */
+struct disk *lone_node_disk(uint64_t seed, struct simdisk **disk);
+
 enum { LONE_NODE_ITEMS_MAX = 64 };
 
 #endif
