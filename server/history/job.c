@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/request/key.h"
 #include "replica/billing/call_change.h"
 #include "replica/output/json_get.h"
 #include "replica/output/json_text.h"
@@ -75,6 +76,22 @@ static bool label_rows(const struct history_context *c, const json_t *rows)
     return ok;
 }
 
+/* Names the user at the end of one phone's statement, which may have no call to do that. */
+static bool label_statement(const struct history_context *c, json_t *response)
+{
+    const struct key_spelling *key = &c->query.keys.key[c->query.keys.canonical];
+    char phone[KEY_ESCAPED_SIZE];
+    json_t *label;
+
+    if (response == NULL || !c->query.is_statement || c->query.keys.count == 0)
+        return true;
+    key_escape(key->bytes, key->len, phone);
+    label = phone_user_at(phone_users_of(c->users, phone),
+                          json_get_unsigned(response, "until_ms") - 1)
+                .label;
+    return label == NULL || json_object_set(response, "label", label) == 0;
+}
+
 static json_t *run_with_labels(struct history_context *c, const json_t *labels)
 {
     struct phone_users users = {json_object(),
@@ -87,7 +104,8 @@ static json_t *run_with_labels(struct history_context *c, const json_t *labels)
         ok = phone_users_add(&users, json_array_get(labels, i));
     if (ok)
         response = run_with_prices(c);
-    ok = ok && label_rows(c, json_object_get(response, "rows"));
+    ok = ok && label_rows(c, json_object_get(response, "rows")) &&
+         label_statement(c, response);
     c->users = NULL;
     json_decref(users.by_phone);
     if (ok)

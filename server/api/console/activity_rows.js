@@ -3,7 +3,7 @@ import {HISTORY_TIMEOUT_MS, may, request} from "./api.js";
 import {readCounter} from "./corrections.js";
 import {isCredit} from "./credit.js";
 import {$, confirmAction, describe, element, formatTime, historyLink, notify, onClick, periodText, phoneLink,
-        rowButton, setText} from "./dom.js";
+        rowButton, setText, warn} from "./dom.js";
 import {labelElement} from "./labels.js";
 import {CALLS_QUOTA, MINUTES_QUOTA, UNITS, balanceText, readKey} from "./quota_totals.js";
 import {canRestore, confirmRestore, previousContent} from "./restore.js";
@@ -42,18 +42,6 @@ async function previewUndo(event) {
                 `${balanceText(quota.amount, quota)}. Afterwards it has ${balanceText(quota.amount - amount, quota)}.`};
 }
 
-/**
- * Once the node has stored a phone's stay, reversing a check-out's correction no longer reopens that stay.
- * @param {LogEvent} event
- */
-async function checkOutWarning({kind, of, text = ""}) {
-    const applies = kind === "quota" && of && isCheckOut(text);
-
-    return applies && (await request("GET", "phone", {phone: of})).stay.n > 0 && element(
-        "p", {className: "banner"},
-        "This changes only the total. To reopen the guest's stay, click Undo check-out on the phone's page instead.");
-}
-
 export const undoneMark = () => element("small", {}, "Undone");
 
 /** @param {LogEvent} event @param {HTMLElement} button */
@@ -62,7 +50,7 @@ async function confirmUndo(event, button) {
         button.replaceWith(undoneMark());
         return notifyAlreadyUndone();
     }
-    const shown = await previewUndo(event), warning = shown.debt || await checkOutWarning(event);
+    const shown = await previewUndo(event);
 
     confirmAction("Undo", "this correction", shown.text, async () => {
         const current = await previewUndo(event), isCorrected = current.revision !== shown.revision;
@@ -75,12 +63,12 @@ async function confirmUndo(event, button) {
         // The dialog may have been opened for another item meanwhile.
         if ($("#confirm-text").textContent === shown.text) {
             setText($("#confirm-text"), Object.assign(shown, current).text);
-            $("#confirm-details").replaceChildren(shown.debt || await checkOutWarning(event) || "");
+            $("#confirm-details").replaceChildren(shown.debt || "");
         }
         throw new Error(`Nothing was undone: ${isCorrected
             ? "someone else has corrected this total, or the node has restarted" : "a call has used this credit"}. ` +
                         "Check it, and click Undo again.");
-    }, warning);
+    }, shown.debt);
 }
 
 /** Searches the whole log for a previous value that is older than the page's period. @param {LogEvent} event */
@@ -108,10 +96,15 @@ function actionOf(event, isUndone) {
         return rowButton("Restore", event, () => confirmRestore(event));
     if (isUndone)
         return undoneMark();
-    if (event.op !== "correct" || !isInEffect(event) || !may("correct", event.name))
+    // A check-out is undone as a whole, in its own row. One of its corrections alone would go to the next guest.
+    if (event.op !== "correct" || !isInEffect(event) || !may("correct", event.name) || isCheckOut(event.text || ""))
         return "";
     const button = rowButton("Undo", event, () => {});
-    onClick(button, () => confirmUndo(event, button));
+    // A refusal stays until it is dismissed, and withdraws the Undo of another message.
+    onClick(button, () => confirmUndo(event, button).catch(error => {
+        notify("");
+        warn(error.message);
+    }));
     return button;
 }
 

@@ -17,6 +17,8 @@ import {SortOrder, byText, isSitePrefix, phoneMatcher} from "./phone_filter.js";
  * @property {string} subject
  * @property {string} keyTitle The title of the first column.
  * @property {(row: Row) => Node | string} keyOf
+ * @property {(row: Row) => Node | string} [actionOf] Returns a button that follows the row's label.
+ * @property {boolean} [isWhole] The table has no filter, because other parts of the page would not follow it.
  * @property {Column[]} columns The numbers.
  * @property {Row[]} rows
  * @property {(rows: Row[]) => string} noticeOf Returns the warnings about the rows that match.
@@ -46,7 +48,7 @@ export function remarkOn(range) {
 /** @param {string} text Takes the table's place. */
 export function clearTable(text) {
     table = null;
-    $("#bill").hidden = $("#bill-download").disabled = moreButton.hidden = true;
+    $("#bill").hidden = $("#bill-download").disabled = $("#bill-print").disabled = moreButton.hidden = true;
     for (const selector of ["#bill-gaps", "#bill-notice"])
         setText($(selector), "");
     setText($(".summary", section), text);
@@ -71,10 +73,13 @@ function titleRows(columns) {
 const cellText = ({member, isSigned, sumText}, rows) => sumText ? sumText(rows)
     : (isSigned ? SIGNED : PLAIN).format(rows.reduce((total, row) => total + row[member], 0));
 
-/** @param {Node | string} key @param {string} label @param {Row[]} rows Each cell has their sum. */
-const tableRow = (key, label, rows) => element(
+/**
+ * @param {Node | string} key @param {string} label @param {Row[]} rows Each cell has their sum.
+ * @param {Node | string} action
+ */
+const tableRow = (key, label, rows, action = "") => element(
     "tr", {}, element("th", {scope: "row"}, key),
-    table.hasLabels ? element("td", {className: "label"}, element("bdi", {}, label)) : "",
+    table.hasLabels ? element("td", {className: "label"}, element("bdi", {}, label, action)) : "",
     ...table.columns.map(column => element("td", {className: column.member}, cellText(column, rows))));
 
 /** The file has no row for the total, which a spreadsheet would add in. @param {Row[]} rows @param {string} text */
@@ -102,7 +107,7 @@ const summaryOf = (count, text) => [
 
 function render() {
     const {range, month, subject, keyTitle, keyOf} = table, remark = remarkOn(range);
-    const text = filter.value.trim(), isMatch = phoneMatcher(text);
+    const text = table.isWhole ? "" : filter.value.trim(), isMatch = phoneMatcher(text);
     const columns = [{member: "of", title: keyTitle, compare: byText("of")}, ...table.hasLabels ? [LABEL_COLUMN] : [],
                      ...table.columns];
     const rows = order.sort(table.rows.filter(row => isMatch(row.of, row.label)), columns);
@@ -112,7 +117,8 @@ function render() {
     setText($("#bill h3"), `${subject}, ${monthText(month)}${selection}${remark && ` (${remark})`}`);
     $("thead", section).replaceChildren(...titleRows(columns));
     $("tbody", section).replaceChildren(...rows.slice(0, wanted)
-        .map(row => tableRow(element("bdi", {}, keyOf(row)), row.label || "", [row])));
+        .map(row => tableRow(element("bdi", {}, keyOf(row)), row.label || "", [row],
+                             table.actionOf && table.actionOf(row))));
     $("tfoot", section).replaceChildren(tableRow("Total", "", rows));
     Object.assign($("#bill-download"), {disabled: rows.length === 0, onclick: () => download(rows, text)});
     moreButton.hidden = rows.length <= wanted;
@@ -125,6 +131,8 @@ export function showTable(range, month, content) {
 
     table = {...content, range, month, hasLabels: rows.some(row => row.label)};
     wanted = FIRST_ROWS;
+    filter.hidden = Boolean(content.isWhole);
+    $("#bill-print").disabled = rows.length === 0;
     setText($("#bill-gaps"), gapsText(range, "bill"));
     $("#bill").hidden = rows.length === 0;
     render();

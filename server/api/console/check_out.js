@@ -107,11 +107,12 @@ function selectStay(of, stay, name) {
     location.replace(viewUrl("phone", {of, name, stay}));
 }
 
-/** @param {string} of @param {number} n The number of the check-out. */
-async function undoCheckOut(of, n) {
+/** @param {string} of @param {OpenStay} stay */
+async function undoCheckOut(of, {n, removed}) {
+    const action = removed ? "removal" : "check-out";
     const result = await request("POST", "phone/check-out/undo", {phone: of}, {n});
 
-    notifyWritten(result.changed ? `Undid the check-out of ${of}.` : "This check-out has been undone already.", result);
+    notifyWritten(result.changed ? `Undid the ${action} of ${of}.` : `This ${action} has been undone already.`, result);
     selectStay(of, "this");
 }
 
@@ -201,11 +202,11 @@ export async function confirmUndoCheckOut(of, stay, isFresh = false) {
         stay.removed && "The former user's label returns. Set their lock and allowances again."];
 
     if (isFresh && isUsed === false)
-        return undoCheckOut(of, stay.n);
+        return undoCheckOut(of, stay);
     if ($("dialog[open]"))
         return;
     confirmAction("Undo", `the ${stay.removed ? "removal" : "check-out"} of ${of}`, text.filter(Boolean).join(" "),
-                  () => undoCheckOut(of, stay.n), isUsed ? element(
+                  () => undoCheckOut(of, stay), isUsed ? element(
                       "p", {className: "banner"}, `${of} has had calls or payments since then. This joins two ` +
                       `${whose} bills into one, and they cannot be separated again.`) : undefined);
     if (isUsed)

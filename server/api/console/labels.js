@@ -7,6 +7,7 @@ export const LABELS_LIST = "phone-labels";
 const PAGE_MS = 10000; // A view that polls reads the labels again after this long for each page of them.
 
 const dialog = $("#label"), field = $("#label-text"), earlierBox = $("#label-earlier");
+const sinceField = $("#label-since");
 const createListing = () => pacedListing("notes", {name: LABELS_LIST}, PAGE_MS);
 let listLabels = createListing();
 
@@ -34,12 +35,31 @@ export const labelElement = label => label ? element("bdi", {className: "label"}
 /** A token that may not see a label is not offered to replace it. */
 export const mayEditLabels = () => may("read", LABELS_LIST) && may("write", LABELS_LIST);
 
+/** @param {string} phone @param {Record<string, string | number>} correction LabelCorrection in openapi.json. */
+const correctLabel = (phone, correction) => request("POST", "phone/label/correct", {phone}, correction);
+
+/** Returns a button that corrects the name of a row's user, or "". @param {import("./bill_minutes.js").Row} row */
+export function renameButton({of, label = "", last_call_ms: at, several_users: hasSeveralUsers}) {
+    const title = `${label ? `Correct the name ${label}` : "Name the user"} of ${of}`;
+    const open = () => {
+        setText($("#user h2"), title);
+        $("#user-label").value = label;
+        openDialog($("#user"), async () => notifyWritten(
+            `Corrected the name of this user of ${of}.`, await correctLabel(of, {label: $("#user-label").value, at})));
+        $("#user-label").select();
+    };
+
+    return !of || !at || hasSeveralUsers || !mayEditLabels() ? ""
+        : element("button", {type: "button", className: "rename screen-only", title, ariaLabel: title, onclick: open});
+}
+
 /** @param {import("./phone.js").Phone} phone */
 export function openLabel({phone, label = "", former_label: lastLabel = "", has_called: hasCalled}) {
     /** @type {import("./note_writes.js").Expected} */
     let expected = label ? {value: label, hasAnyExpiry: true} : null;
     /** Returns the label that the earlier calls keep unless the user corrects it, or "". */
-    const formerLabel = () => !field.value.trim() || !hasCalled ? "" : field.value.trim() === label ? lastLabel : label;
+    const formerLabel = () => !field.value.trim() || !hasCalled || sinceField.value ? ""
+        : field.value.trim() === label ? lastLabel : label;
     /** @param {any} error */
     const offerOverwrite = error => {
         if (isConflict(error)) {
@@ -53,7 +73,8 @@ export function openLabel({phone, label = "", former_label: lastLabel = "", has_
     field.value = label;
     earlierBox.checked = false;
     $("#label-first").hidden = Boolean(label) || !hasCalled;
-    field.oninput = () => {
+    sinceField.value = "";
+    field.oninput = sinceField.oninput = () => {
         earlierBox.parentElement.hidden = !formerLabel();
         setText($("#label-former"), formerLabel());
     };
@@ -61,6 +82,9 @@ export function openLabel({phone, label = "", former_label: lastLabel = "", has_
     openDialog(dialog, async () => {
         const value = field.value.trim(), wrong = earlierBox.checked && formerLabel();
 
+        if (sinceField.value)
+            return notifyWritten(`Saved the label of ${phone}, also for its calls since then.`,
+                                 await correctLabel(phone, {label: value, since: sinceField.value}));
         if (value === "" && !expected)
             return notifyWritten("", {status: "FINAL", found: false}, `${phone} has no label.`);
         const result = await putNote({name: LABELS_LIST, of: phone, value}, expected).then(saved => {
@@ -73,7 +97,7 @@ export function openLabel({phone, label = "", former_label: lastLabel = "", has_
         if (!wrong)
             return notifyWritten(`Saved the label of ${phone}.`, result);
         notifyWritten(`Saved the label of ${phone}, also for its earlier calls.`,
-                      await request("POST", "phone/label/correct", {phone}, {former_label: wrong}));
+                      await correctLabel(phone, {former_label: wrong}));
     });
     field.select();
 }

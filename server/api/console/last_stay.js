@@ -9,7 +9,8 @@ import {fetchStay, hasGuests, staySummary} from "./stay_sheet.js";
 
 const card = $("#phone-bill");
 /** It prints the page's statement, so it is offered only while that shows the same stay. */
-const printButton = element("button", {id: "phone-print", className: "primary", onclick: () => print()}, "Print");
+const printButton = element(
+    "button", {id: "phone-print", className: "primary", onclick: () => $("#statement-print").click()}, "Print");
 let stayToReveal = "", stayToSettle = "";
 
 /**

@@ -4,10 +4,14 @@ import {changesText, estimatedText, lateText} from "./bill_changes.js";
 import {gapsText, rowsOfOnePeriod} from "./billing.js";
 import {element, plural} from "./dom.js";
 import {MINUTES_QUOTA, PREPAID_QUOTA} from "./quota_totals.js";
-import {amountsList, chargeAmounts, chargeWarning, checkedOutText, routesList} from "./sheet_amounts.js";
+import {amountsList, chargeAmounts, chargeWarning, checkedOutText, paidFromCredit,
+        routesList} from "./sheet_amounts.js";
 import {usersTable} from "./sheet_users.js";
 import {callsTable, correctionTables, fetchStatement, rangeOf, sheetHeading, timeFormat,
         unitOf} from "./statement_sheet.js";
+import {isCheckOut} from "./undo.js";
+
+const REMOVAL_MS = 60 * 1000; // The steps of one removal take less time.
 
 /**
  * @typedef {import("./statement_sheet.js").Choice} Choice
@@ -34,14 +38,31 @@ async function fetchBilled(choice, signal) {
                                      ...dismissed.map(each => each.message)]};
 }
 
+/**
+ * Marks the correction and the reset by which each removal has cleared the total.
+ * @param {import("./statement_sheet.js").Row[]} rows @param {import("./bill_minutes.js").Row[]} users
+ */
+function markRemovals(rows, users) {
+    for (const {removed_ms: removedMs} of users.flatMap(user => user.former_users || [])) {
+        const [first, second] = rows.filter(row => row.type !== "call" && row.time_ms >= removedMs);
+        const cleared = first && isCheckOut(first.text || "") ? [first, second] : [first];
+
+        for (const row of cleared.filter(each => each && (each.type === "reset" || isCheckOut(each.text || ""))))
+            row.isRemoval = row.time_ms < removedMs + REMOVAL_MS;
+    }
+}
+
 /** @param {Choice} choice @param {AbortSignal} signal @returns {Promise<MonthStatement>} */
 export async function fetchMonth(choice, signal) {
     const statement = {...await fetchStatement(choice, signal), bill: undefined};
 
     if (![MINUTES_QUOTA, PREPAID_QUOTA].includes(choice.name) || !mayHistory(MINUTES_QUOTA))
         return statement;
-    return {...statement, ...await fetchBilled(choice, signal)
-        .catch(error => ({failure: `The minutes to bill could not be read. ${error.message}`}))};
+    const billed = await fetchBilled(choice, signal)
+        .catch(error => ({failure: `The minutes to bill could not be read. ${error.message}`}));
+
+    markRemovals(statement.rows, billed.bill ? billed.bill.users : []);
+    return {...statement, ...billed};
 }
 
 /**
@@ -55,7 +76,8 @@ export function monthSummary(statement, {name}, phone) {
     // A token that may not see the credit has the other two amounts.
     const amounts = !bill ? [] : [
         ...bill.minutes !== bill.to_bill ? [["Used", bill.minutes]] : [],
-        ...bill.prepaid ? [["Paid from credit", bill.prepaid]] : [], ["To bill", bill.to_bill]];
+        ...paidFromCredit(bill) ? [["Paid from credit", paidFromCredit(bill)]] : [],
+        ...bill.debt ? [["Debt at check-out", bill.debt]] : [], ["To bill", bill.to_bill]];
 
     return [element("p", {className: "banner"}, warnings.filter(Boolean).join(" ")),
             chargeWarning(statement, bill || {}),

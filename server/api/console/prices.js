@@ -112,6 +112,12 @@ const periodOf = ({since_ms: sinceMs, until_ms: untilMs, state}) =>
         : untilMs ? `from ${formatTime(sinceMs)} until ${formatTime(untilMs)}`
             : `${state === "scheduled" ? "from" : "since"} ${formatTime(sinceMs)}`;
 
+/** A correction does not apply from now on, as the form's hint says of a new price. @param {Price | null} price */
+function setCorrected(price) {
+    corrected = price;
+    $("#prices-hint").hidden = Boolean(price) || !maySet();
+}
+
 /** Fills in the form for a route. @param {string} route @param {Price | null} [price] The price to correct. */
 function choose(route, price = null) {
     fields.route.value = route;
@@ -120,8 +126,9 @@ function choose(route, price = null) {
         fields.currency.value = price.currency || fields.currency.value;
     }
     fields.route.dispatchEvent(new Event("input", {bubbles: true}));
-    corrected = price;
-    setText($("#prices-status"), price ? `Enter the right price of ${subjectOf(price)} ${periodOf(price)}.` : "");
+    setCorrected(price);
+    setText($("#prices-status"), !price ? "" : `Enter the right price of ${subjectOf(price)}` +
+        `${price.since_ms || price.until_ms ? ` ${periodOf(price)}` : ""}.`);
     fields.price.focus();
 }
 
@@ -202,7 +209,8 @@ async function unusedRouteWarning(change) {
 }
 
 /** @param {Price} old @param {PriceChange} change */
-const correctionText = (old, change) => `The calls ${periodOf(old)} will cost ` +
+const correctionText = (old, change) =>
+    `${old.since_ms || old.until_ms ? `The calls ${periodOf(old)}` : "All calls on this route"} will cost ` +
     `${moneyText(change.price, change.currency)} a minute. That also changes bills that were already printed.`;
 
 /** @param {Price} old @param {PriceChange} change */
@@ -214,7 +222,7 @@ const replacementText = (old, change) => `The price ${moneyText(old.price, old.c
 function offerCorrection(old) {
     correctButton.hidden = !old;
     correctButton.onclick = () => {
-        corrected = old;
+        setCorrected(old);
         $("form", dialog).requestSubmit();
     };
     if (old)
@@ -222,7 +230,7 @@ function offerCorrection(old) {
 }
 
 function endCorrection() {
-    corrected = null;
+    setCorrected(null);
     offerCorrection();
 }
 
@@ -279,7 +287,7 @@ fields.site.onchange = suggestCurrency;
 // An edit withdraws the question. Another route or site also ends the correction of a price.
 dialog.addEventListener("input", ({target}) => {
     if (corrected && (!correctButton.hidden || target === fields.route || target === fields.site)) {
-        corrected = null;
+        setCorrected(null);
         setText($("#prices-status"), "");
     }
     offerCorrection();

@@ -17,6 +17,17 @@ export const routeTitle = route => route || "No route";
 /** The node omits the routes if no call has one. @param {Sums} sums @returns {RouteSums[]} */
 export const routesOf = sums => sums.routes || [sums];
 
+/** The minutes beyond the credit are a debt, which nothing has paid for. @param {Sums & {debt?: number}} sums */
+export const paidFromCredit = ({prepaid, debt = 0}) => prepaid && prepaid - debt;
+
+/** @param {{debt?: number}[]} rows */
+export function debtText(rows) {
+    const minutes = rows.reduce((sum, row) => sum + (row.debt || 0), 0);
+
+    return minutes === 0 ? "" : `Calls have exceeded their credit by ${plural(minutes, "minute")}. ` +
+        "That debt was due at check-out, in addition to the minutes to bill.";
+}
+
 /** Returns the charge as an item of amountsList(), or no item if there is nothing to charge. @param {Sums} sums */
 export const chargeAmounts = sums => "charge" in sums && sums.to_bill ? [["Charge", chargeText(sums)]] : [];
 
@@ -92,6 +103,6 @@ const keyOf = ({of, last_call_ms: lastCallMs}) => JSON.stringify([of, lastCallMs
 export function rowsWithCheckedOut({rows, checked_out: checkedOut, changed_check_outs: changes = []}) {
     const parts = new Map((checkedOut ? checkedOut.rows : []).map(part => [keyOf(part), part]));
 
-    return rows.map(row => ({...row, checkedOut: parts.get(keyOf(row)),
+    return rows.map(row => ({...row, checkedOut: row.checked_out || parts.get(keyOf(row)),
                              changes: changes.filter(({of, label}) => of === row.of && label === row.label)}));
 }

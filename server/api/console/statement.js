@@ -4,7 +4,7 @@ import {HISTORY_TIMEOUT_MS, mayHistory, request} from "./api.js";
 import {isMonth, monthBefore, monthOptions, monthText} from "./billing.js";
 import {offerCorrections} from "./call_corrections.js";
 import {hideOutdatedAmounts, loadOpenStay, showCurrentAmounts} from "./current_amounts.js";
-import {$, element, notify, plural, refresh, setOptions, showError, urlOptions, viewUrl} from "./dom.js";
+import {$, element, notify, onClick, plural, refresh, setOptions, showError, urlOptions, viewUrl} from "./dom.js";
 import {hideLastStay, hideOutdatedStay, loadLastStay} from "./last_stay.js";
 import {fetchMonth, monthSheet, monthSummary} from "./month_sheet.js";
 import {LOCK_QUOTA, MINUTES_QUOTA, PREPAID_QUOTA, UNITS} from "./quota_totals.js";
@@ -13,12 +13,14 @@ import {downloadStay, fetchStay, hasGuests, staySheet} from "./stay_sheet.js";
 
 /** @typedef {import("./statement_sheet.js").Choice} Choice @typedef {import("./phone.js").Phone} Phone */
 
+const ONE_USER = "user";
 const THIS_STAY = ["this", "This stay"], OLDER_STAYS = ["older", "Show older stays…"];
 
 const panel = $("#statement"), form = $("form", panel), fields = form.elements, sheet = $("#statement-sheet");
 let loading = new AbortController();
-/** @type {string | null} The phone's totals when its open stay was last read, or null if the page does not show that. */
-let totalsRead = null;
+/** @type {{choice: Choice, phone: Phone, read: number} | null} What the sheet shows, and the phone at that time. */
+let shown = null;
+let latestRead = 0;
 /** The phone whose older stays the user has requested, and the menu's current choice and value. */
 let listsAllOf = "", menu = {choice: /** @type {Choice} */ ({}), value: ""};
 
@@ -56,8 +58,10 @@ function showDayFields() {
 function showRanges(choice, stays, selected) {
     const {month, stay} = choice;
     const unlisted = !stay || stays.some(([id]) => id === stay) ? [] : [[stay, "Earlier stay"]];
+    const user = choice.from ? [[ONE_USER, `One user in ${monthText(month)}`]] : [];
 
-    setOptions(fields.range, [...stays, ...unlisted, ["days", "Choose days…"], ...monthOptions(month)], selected);
+    setOptions(fields.range, [...user, ...stays, ...unlisted, ["days", "Choose days…"], ...monthOptions(month)],
+               selected);
     menu = {choice, value: selected};
 }
 
@@ -66,7 +70,7 @@ function showControls(choice, names) {
     const {name, month, first = "", last = "", stay} = choice;
 
     setOptions(fields.quota, [...name ? [] : [["", "Choose a quota"]], ...names.map(each => [each, each])], name);
-    showRanges(choice, [THIS_STAY, OLDER_STAYS], stay || (first ? "days" : month));
+    showRanges(choice, [THIS_STAY, OLDER_STAYS], stay || (first ? "days" : choice.from ? ONE_USER : month));
     fields.first.value = first;
     fields.last.value = last;
     showDayFields();
@@ -81,12 +85,18 @@ function showPlaceholder(text) {
 /** @param {Phone} phone */
 const totalsOf = ({balances}) => JSON.stringify(balances.map(({name, period, amount}) => [name, period, amount]));
 
-/** Reads the open stay again if a call or a correction has changed a total. @param {Phone} phone */
-export function updateOpenStay(phone) {
-    if (totalsRead === null || totalsRead === totalsOf(phone))
-        return;
-    totalsRead = totalsOf(phone);
-    loadOpenStay(phone, defaultQuota(phone), undefined, loading.signal);
+/** Reads the statement again if a call or a correction has changed a total. @param {Phone} phone */
+export function updateStatement(phone) {
+    if (shown && totalsOf(shown.phone) !== totalsOf(phone))
+        showSheet(phone, shown.choice, loading.signal).catch(() => {}); // The next poll tries again.
+}
+
+/** A call may have ended since the last poll. */
+async function printCurrent() {
+    const {signal} = loading, {choice} = shown;
+
+    await showSheet(await request("GET", "phone", {phone: choice.of}), choice, signal);
+    print();
 }
 
 /**
@@ -101,16 +111,18 @@ async function showAmounts(phone, choice, statement, signal) {
         return showCurrentAmounts(first ? `${first} to ${last}` : monthText(choice.month),
                                   monthSummary(statement, choice, phone));
     }
-    totalsRead = totalsOf(phone);
     await loadOpenStay(phone, defaultQuota(phone), stay, signal);
     await loadLastStay(phone, defaultQuota(phone), stay, signal);
 }
 
 /** @param {Phone} phone @param {Choice} choice @param {AbortSignal} signal */
 async function showSheet(phone, choice, signal) {
-    const statement = await (choice.stay ? fetchStay : fetchMonth)(choice, signal);
+    const read = ++latestRead, statement = await (choice.stay ? fetchStay : fetchMonth)(choice, signal);
 
     signal.throwIfAborted();
+    if (shown && shown.read > read)
+        return;
+    shown = {choice, phone, read};
     fields.period.hidden = true;
     sheet.replaceChildren(choice.stay ? staySheet(statement, phone)
         : monthSheet(statement, choice, phone, fields.period));
@@ -179,7 +191,7 @@ export function loadStatement(phone) {
     loading.abort();
     const {signal} = loading = new AbortController();
 
-    totalsRead = null;
+    shown = null;
     hideOutdatedAmounts(phone);
     hideOutdatedStay(phone);
     showPlaceholder("Reading the log…");
@@ -194,10 +206,10 @@ export function loadStatement(phone) {
 
 /** @param {Event} event */
 function showChoice(event) {
-    const {of} = urlOptions(), range = fields.range.value;
+    const {of, month, from, to} = urlOptions(), range = fields.range.value;
     const [first, last] = [fields.first.value, fields.last.value].sort();
     const url = viewUrl("phone", {of, name: fields.quota.value, period: fields.period.hidden ? "" : fields.period.value,
-                                  ...range === "days" ? {first, last}
+                                  ...range === "days" ? {first, last} : range === ONE_USER ? {month, from, to}
                                       : isMonth(range) ? {month: range} : {stay: range}});
 
     event.preventDefault();
@@ -213,5 +225,5 @@ function showChoice(event) {
 }
 
 form.onsubmit = fields.quota.onchange = fields.period.onchange = fields.range.onchange = showChoice;
-$("#statement-print").onclick = () => print();
+onClick($("#statement-print"), printCurrent);
 addEventListener("hashchange", () => loading.abort());

@@ -309,7 +309,8 @@ OTHER_COMMAND_OPTIONS = {
     "locks": "format run", "unlock": "", "check-out": "undo force id ignore-unreachable",
     "phones": "locked labels format", "lock": "force", "stays": "by since prices labels format",
     "statement": "of per for since until month stay labels format",
-    "bill": "of prefix by stay prices since until month labels format", "price": "prefix since force undo format",
+    "bill": "of prefix label by stay prices since until month labels format",
+    "price": "prefix since force undo format",
     "report": "by of per for kind since until month sum format",
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
              "extra-keys date-order prepend keys max-delete sheet encoding",

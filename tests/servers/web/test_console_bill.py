@@ -40,7 +40,8 @@ class Bill(HotelConsoleTest):
         self.check_both_layouts("minutes-to-bill")
         titles, *rows = (line.split("\t") for line in self.download("#bill-download").decode("utf-16").splitlines())
         printed = map(json.loads, self.server.ctl("--json", "bill", "--month", "2027-04").stdout.splitlines())
-        self.assertEqual((titles, rows[0][0]), (["of", "minutes", "prepaid", "to_bill", "remark"], '"\'=SUM(A1)"'))
+        self.assertEqual((titles, rows[0][0]),
+                         (["of", "minutes", "prepaid", "to_bill", "remark", "checked_out"], '"\'=SUM(A1)"'))
         self.assertEqual({row[0].strip("\"'"): list(map(int, row[1:4])) for row in rows},
                          {row["of"]: [row[title] for title in titles[1:4]] for row in printed if "of" in row})
 

@@ -28,7 +28,9 @@ class CheckOut(HotelConsoleTest):
             self.wait_rows("#phone-bill .settlement p", "Charge the guest for 7 minutes.", balance)
             self.wait_in_view("#phone-print:focus")
             self.check_layout("print-in-view")
+            self.window.run("window.printed = ''")
             self.window.press(ENTER)
+            self.wait("#statement", lambda _: self.window.run("return window.printed"))
             self.assertRegex(self.window.run("return window.printed"), f"(?s)Checked out by reception.*paid {paid}")
 
         self.go("phone?of=302")  # The statement is now the next guest's, and the desk has settled the last one's.

@@ -101,7 +101,7 @@ class PhoneButtons(HotelConsoleTest):
         self.go("activity")
         self.wait(undo, lambda buttons: len(buttons) == 3)
         self.window.run("[...document.querySelectorAll(arguments[0])].at(-1).click()", undo)
-        self.wait_text("#notice", "302 has been checked out since")
+        self.wait_text("#warning", "302 has been checked out since")
         self.assertEqual(self.totals(), {"prepaid": -30})
 
     def test_a_take_back_asks_if_a_colleague_has_taken_the_credit_since_its_preview(self):
