@@ -21,6 +21,7 @@ static const char *const of_calls[] = {CALLS_MUTANTS(MUTANT_TEXT)};
 /* Few seeds notice these mutants. The search begins with one that did; if the code has changed since, it continues with
  * similar seeds (see SEED_PERIOD). `sim --mutants` prints the seeds to write here. */
 static const uint64_t noticed_by[MUTANT_COUNT] = {
+    [MUTANT_estimate_lag] = 73,
     [MUTANT_fetch_plan_from_tail] = 397,
     [MUTANT_fetch_estimate_start] = 2901,
     [MUTANT_fetch_never_announce] = 17377,
