@@ -211,28 +211,6 @@ class Stays(FrontDesk):
         self.check_out("302")
         self.assertEqual((self.stays("302", "to_bill"), self.totals("302")), ([(0,), (10,)], {}))
 
-    def test_a_released_check_out_of_two_periods_ends_one_stay(self):
-        for minutes in 9, 4:
-            self.count_in_two_periods(minutes)
-            for period in "none", "month":
-                self.correct_as_before("301", "minutes", -minutes, "check-out", per=period)
-        self.assertEqual(self.stays("301", "to_bill"), [(0,), (4,), (9,)])
-
-    def test_a_released_check_out_in_one_quota_also_ends_the_stay_in_the_other(self):
-        self.dial("301", 40)
-        self.correct_as_before("301", "minutes", -40, "check-out")
-        self.correct("301", "prepaid", -30, "paid")
-        self.dial("301", 2, **PREPAID)
-        self.correct_as_before("301", "minutes", -2, "reset")
-        self.assertEqual(self.stays("301", "minutes", "to_bill")[0], (2, 0))
-        self.dial("301", 1, **PREPAID)
-        self.correct_as_before("301", "prepaid", 27, "check-out")
-        self.dial("301", 5)
-        wait_for_terms(self.server, "301", prepaid="no")
-        self.correct("301", "prepaid", -9, "wrong room")
-        self.correct_as_before("301", "prepaid", 9, "reset")
-        self.assertEqual(self.stays("301", "minutes", "to_bill")[0], (5, 5))
-
     def test_a_check_out_after_the_note_was_deleted_still_clears_the_totals(self):
         for _ in range(2):
             self.dial("201", 9)

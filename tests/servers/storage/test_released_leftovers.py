@@ -154,7 +154,8 @@ class ResetsOf0110(ReleasedNodesTest):
 
     201 used 30 minutes, which were deleted. 202 used 1, 2, 4 and 8 minutes, which were cleared in those three ways, and
     by a correction that was undone. 203 did so before and after a check-out. After a check-out, 205 had 7 minutes
-    cleared by a correction, and then used 2 more."""
+    cleared by a correction, and then used 2 more. 301 counted in two periods, which were cleared together. 302 and 303
+    became prepaid after a check-out in `minutes`, and 303 was then checked out in `prepaid`, and used 5 minutes."""
 
     kind, release, addresses = "resets", "0.11.0", {"hotel": 31}
     EARLY_STAYS = [(8, "deletion"), (4, "reset"), (2, "check-out"), (1, "log")]
@@ -176,6 +177,13 @@ class ResetsOf0110(ReleasedNodesTest):
         self.assertEqual(self.stays("203"), [(15, "check-out"), *self.EARLY_STAYS])
         self.hotel.ctl("check-out", "203", "--undo")
         self.assertEqual(self.stays("203"), [(23, "deletion"), *self.EARLY_STAYS[1:]])
+
+    def test_a_check_out_of_two_periods_ends_one_stay(self):
+        self.assertEqual(self.rows(self.hotel, "stays 301", "to_bill")[1], [(0,), (4,), (9,)])
+
+    def test_a_check_out_in_one_quota_also_ends_the_stay_in_the_other(self):
+        self.assertEqual([self.rows(self.hotel, f"stays {phone}", "minutes", "to_bill")[1][0] for phone in (302, 303)],
+                         [(2, 0), (5, 5)])
 
     def test_a_correction_that_ended_no_stay_causes_a_warning(self):
         self.assertRegex(self.output("stays 205"), "did not end this stay.* 2 of 9")
