@@ -153,7 +153,7 @@ class Manual(ServerTest):
         self.assertEqual(self.complete(*at, "get", "vo"), ["vote-1", "votes"])
         self.assertEqual(self.complete(*at, "log", "--counter", "h"), ["hits"])
         self.assertEqual(self.complete("tallyctl", "config", "s"), ["show"])
-        self.assertEqual(self.complete("tallyctl", "-d", node.folder + "/st"), [node.state])
+        self.assertEqual(self.complete("tallyctl", "-d", node.state + "/lo"), [f"{node.state}/log"])
         node.kill()
         self.assertEqual(self.complete(*at, "get", "vo"), ["vote-1", "votes"])
 

@@ -65,7 +65,7 @@ class CheckOut(HotelConsoleTest):
         self.click("#phone-check-out")
         self.click("#confirm-submit")
         self.wait_rows("#confirm .error", "Not checked out. A call may still be ringing, and would be billed to the "
-                       "next guest. Wait two minutes.")
+                       "next guest. Wait until it ends.")
         self.wait_rows("#confirm-submit", "Check out anyway")
         self.confirm("The next stay begins now")
 
