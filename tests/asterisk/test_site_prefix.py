@@ -113,7 +113,7 @@ class Shared:
         log = self.office.pbx.flush_log()[self.log_start:]
         self.assertEqual(set(re.findall(r"minutes,of=([\w-]+),per=month,max=(\d+)", log)),
                          {("b-104", "77"), ("b-105", "88")})
-        locks = re.search(r"_TALLY_LOCK=(b-104&b-201[^)]*)", log)[1]
+        locks = re.search(r"_TALLY_LOCK=(b-104&b-201[^)~]*)", log)[1]
         self.assertEqual(set(filter(None, locks.split("&"))), {"b-104", "b-201"})
         self.node_.start()
         for call in calls:
