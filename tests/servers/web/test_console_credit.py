@@ -99,7 +99,7 @@ class PhoneButtons(HotelConsoleTest):
         self.server.ctl("check-out", "302")
         self.pay(30)
         self.go("activity")
-        self.wait(undo, lambda buttons: len(buttons) == 3)
+        self.wait(undo, lambda buttons: len(buttons) == 2)  # The payments have one, but not the check-out.
         self.window.run("[...document.querySelectorAll(arguments[0])].at(-1).click()", undo)
         self.wait_text("#warning", "302 has been checked out since")
         self.assertEqual(self.totals(), {"prepaid": -30})
