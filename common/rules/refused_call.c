@@ -7,9 +7,6 @@
 #include "common/request/refusal.h"
 #include "common/rules/quota_names.h"
 
-/* tally-minutes reports a call without time as a count of this amount, which is denied. */
-enum { NO_TIME_AMOUNT = INT32_MAX };
-
 static void (*current_handler)(const struct refused_call *call);
 
 void refused_call_set_handler(void (*handler)(const struct refused_call *call))
@@ -48,7 +45,8 @@ static enum refusal_cause cause_of_count(const struct msg_request *request,
         return CAUSE_FRAUD_CAP;
     if (request->max <= 0 && request->per == PER_NONE && request->for_ms == 0)
         return CAUSE_NO_CREDIT;
-    return request->amount == NO_TIME_AMOUNT ? CAUSE_NO_MINUTES : CAUSE_NO_CALLS;
+    return request->amount == REFUSED_CALL_NO_TIME_AMOUNT ? CAUSE_NO_MINUTES
+                                                          : CAUSE_NO_CALLS;
 }
 
 static enum refusal_cause cause_of(const struct msg_request *request,

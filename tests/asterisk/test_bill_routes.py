@@ -150,7 +150,7 @@ exten => _64X.,1,Gosub(tally-rules,s,1(${EXTEN},national))
         self.office.direct("101", self.number("101", ABROAD))
         for dialog in self.office.carrier_calls():
             dialog.hang_up()
-        eventually(lambda: any(each.startswith("count,") and "[abroad]" in each
+        eventually(lambda: any(each.startswith("@report,") and "[abroad]" in each
                                for each in self.requests(self.log_start)), 30, "the count is sent")
         self.node_.start()
         self.assertEqual(self.bill(), {("101", "abroad"): (1, 1), ("121", "national"): (1, 0)})

@@ -73,11 +73,12 @@ class Supported:
                              [f"warn the loaded {os.path.basename(path)}" for path in includes if os.path.isabs(path)])
             self.assertNotIn("FAIL", self.findings())
 
-    def test_current_files_work_with_the_last_releases_node_and_doctor(self):
+    def test_the_last_releases_doctor_reads_current_files(self):
+        """test_admission.py has the calls at that release's node."""
         self.node_.stop()
         self.node_.programs = programs = last_release_programs()
         self.node_.start()
-        self.assertRulesApply(self.includes, "b-")
+        self.load(self.includes, TALLY_SITE="b-")
         done = self.run_doctor(os.path.join(programs, "tallyctl"))
         self.assertIn("prefix of the phones: b-", done.stdout)
         self.assertNotIn("older release", done.stdout)

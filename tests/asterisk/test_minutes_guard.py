@@ -178,7 +178,7 @@ class Logging(GuardTest):
         start = len(self.office.pbx.flush_log())
         time.sleep(period)
         lines = [line for line in self.office.pbx.flush_log()[start:].splitlines() if "LOG_MARK" not in line]
-        self.assertIn("guard@tally-minutes", "".join(lines))
+        self.assertIn("guard@tally-guard", "".join(lines))
         self.assertLessEqual(len(lines), 2 * period, "\n".join(lines))
         # A value that grew with each request would overflow Asterisk's expressions in a long call.
         trunk = self.office.wait_bridged(call.number)

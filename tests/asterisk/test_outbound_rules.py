@@ -263,7 +263,7 @@ class OnAsterisk(Shared, RulesTest):
                 f" same => n,Dial(PJSIP/{ABROAD}@trunk2,,U(tally-answered))\n same => n,Goto(from-internal,{HOME},1)\n")
 
     def test_both_include_files_apply_the_rules_with_the_same_lines(self):
-        base, freepbx = (re.search(r"(?ms)^; From here to the end.*?^exten => refuse,.*?n,Hangup\(21\)$",
+        base, freepbx = (re.search(r"(?ms)^; From here to the end.*?^exten => refuse,.*?n,Goto\(play\)$",
                                    read(ROOT, "deploy", "asterisk", name))[0]
                          for name in (BASE_INCLUDE, FREEPBX_INCLUDE))
         self.assertEqual(base, freepbx)

@@ -31,7 +31,7 @@ VOICEMAIL = "[general]\nformat = wav\ndialout = from-internal\n[default]\n" + ""
 # Key 1 of a conference runs the context `invite`.
 CONFBRIDGE = "[default_user]\ntype = user\nquiet = yes\n[default_menu]\ntype = menu\n1 = dialplan_exec(invite,s,1)\n"
 # A call's guard outlasts it by some seconds, and sends no count. The channel that routes texts never ends.
-NO_CALL = re.compile(r"[^!]*!tally-minutes!guard!|Local/answer@tally-send[^!]*;2!|Message/")
+NO_CALL = re.compile(r"[^!]*!tally-(minutes|guard)!guard!|Local/answer@tally-send[^!]*;2!|Message/")
 
 
 def block(kind, text):

@@ -85,7 +85,8 @@ class OutageTest(MinutesTest):
                           self.office.pbx.log()[self.log_start:])
 
     def book_logged_calls(self):
-        for command in re.findall(r"(?m)ERROR.*To book it run: tallyctl (.*')$", self.office.pbx.log()[self.log_start:]):
+        log = self.office.pbx.log()[self.log_start:]
+        for command in re.findall(r"(?m)ERROR.*To book it run: tallyctl (.*')$", log):
             self.node_.ctl(*shlex.split(command))
 
     def to_bill(self):
