@@ -3,7 +3,6 @@
 #include "common/base/advice.h"
 #include "common/text/quantity.h"
 #include "replica/output/json_get.h"
-#include "replica/phones/unbilled.h"
 
 static json_t *notice(json_t *what, const char *remedy)
 {
@@ -45,14 +44,6 @@ json_t *notice_of_disk(const json_t *status)
             (int)json_integer_value(days) + 1, json_integer_value(days) > 0 ? "s" : ""),
         "free up space, enlarge the disk, or put the backups or an archive on another disk. To "
         "delete old bills instead, set keep-size in [log] of tally.conf, and reload");
-}
-
-json_t *notice_of_billing(const json_t *status)
-{
-    return json_get_true(status, "not_billed")
-               ? notice(json_string(UNBILLED_WHAT " was empty at a recent call"),
-                        UNBILLED_REMEDY ". This warning ends when that phone calls again")
-               : NULL;
 }
 
 json_t *notice_of_lock_file(const json_t *status)

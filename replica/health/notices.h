@@ -13,8 +13,6 @@
 json_t *notice_of_history(const json_t *status);
 /* Warns if the log will fill the disk within 30 days. The alert TallyLogFillsDisk has the same limit. */
 json_t *notice_of_disk(const json_t *status);
-/* Warns if a price is set, but the rules count no minutes. */
-json_t *notice_of_billing(const json_t *status);
 /* Warns if the node cannot list its locks for Asterisk. */
 json_t *notice_of_lock_file(const json_t *status);
 /* Warns if the nightly backup is overdue, or had to omit history. */

@@ -14,11 +14,11 @@ json_t *locks_next_page(const struct core *core, struct key_scan *scan, bool *mo
 /* Reads one page, and logs each lock that is new to this process or has been lifted. The
  * state process calls this periodically, so it also reports the locks of other nodes.
  * With `hides_phones`, the journal gets no phone's name. */
-void locks_monitor(const struct core *core, bool hides_phones);
+void locks_monitor(const struct core *core, unsigned country, bool hides_phones);
 /* If a write may set or lift a lock, the state process calls locks_publish() before it responds.
  * The lock file then lacks every lifted lock. A new one can be later if a scan has several pages. */
 bool locks_may_change(const struct msg_request *write);
-void locks_publish(const struct core *core);
+void locks_publish(const struct core *core, unsigned country);
 /* Returns the number of locks that locks_monitor() knows. */
 size_t locks_count(void);
 

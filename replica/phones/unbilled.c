@@ -3,6 +3,7 @@
 #include "common/request/prices_list.h"
 #include "common/rules/phone_terms.h"
 #include "common/rules/quota_names.h"
+#include "replica/output/json_get.h"
 #include "replica/phones/former_labels.h"
 #include "replica/phones/key_scan.h"
 
@@ -57,4 +58,13 @@ bool unbilled_site(const struct core *core)
         }
     }
     return result;
+}
+
+json_t *unbilled_notice(const json_t *status)
+{
+    if (!json_get_true(status, "not_billed"))
+        return NULL;
+    return json_pack("{s:s, s:s}", "what", UNBILLED_WHAT " was empty at a recent call",
+                     "do",
+                     UNBILLED_REMEDY ". This warning ends when that phone calls again");
 }

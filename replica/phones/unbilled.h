@@ -2,6 +2,8 @@
  * The node knows that from the terms of each phone's last call. No I/O. */
 #ifndef REPLICA_PHONES_UNBILLED_H
 #define REPLICA_PHONES_UNBILLED_H
+#include <jansson.h>
+
 #include "replica/phones/phone_store.h"
 
 #define UNBILLED_WHAT \
@@ -16,5 +18,7 @@
 bool unbilled_phone(const struct phone_store *store);
 /* Returns true if it holds for the phone whose terms have changed last. */
 bool unbilled_site(const struct core *core);
+/* Returns the notice for a status that has "not_billed", or NULL. replica/health/notices.h has its form. */
+json_t *unbilled_notice(const json_t *status);
 
 #endif

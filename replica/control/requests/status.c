@@ -498,7 +498,7 @@ static json_t *json_last_backup(void)
 
 static json_t *json_notices(const json_t *status, uint64_t now_ms)
 {
-    return json_pack("[o*, o*, o*, o*, o*, o*]", notice_of_billing(status),
+    return json_pack("[o*, o*, o*, o*, o*, o*]", unbilled_notice(status),
                      notice_of_lock_file(status), history_fetch_notice(status),
                      notice_of_disk(status), notice_of_history(status),
                      notice_of_backup(last_backup_read(), now_ms));

@@ -14,6 +14,7 @@
 #include "replica/engine/log/read_with_archive.h"
 #include "replica/health/history_fetch.h"
 #include "replica/health/notices.h"
+#include "replica/phones/unbilled.h"
 
 static json_t *history_from_files(void)
 {
@@ -129,7 +130,7 @@ void status_history_print(const json_t *status)
     print_notice("fetch", history_fetch_notice(status));
     print_notice("warning", notice_of_history(status));
     print_notice("warning", notice_of_disk(status));
-    print_notice("warning", notice_of_billing(status));
+    print_notice("warning", unbilled_notice(status));
     print_notice("warning", notice_of_lock_file(status));
     json_array_foreach(json_object_get(status, "old_logs"), i, dir)
     {
