@@ -39,7 +39,7 @@ static bool is_text(struct msg_text text, const char *other)
 
 /* ---- the new note ---- */
 
-/* A report needs no note, unless the length differs. */
+/* A report needs no note, unless the length differs. A repeat can give an added call another route. */
 static void add_call(struct plan *p, const struct call_note *added)
 {
     const struct found_call *found = &p->found;
@@ -52,6 +52,8 @@ static void add_call(struct plan *p, const struct call_note *added)
                 found->seconds != call_note_seconds(added))) {
         p->note.origin = CALL_ADDED_BY_ID;
         p->note.counts_seconds = added->counts_seconds;
+        memcpy(p->note.details, added->details, sizeof added->details);
+    } else if (!found->is_counted && p->note.key.hash == added->key.hash) {
         memcpy(p->note.details, added->details, sizeof added->details);
     }
 }
@@ -122,12 +124,18 @@ static bool lacks_id(const struct call_note *note)
            (note->origin == CALL_ADDED || note->origin == CALL_ADDED_FORCED);
 }
 
+static bool overlaps(const struct plan *p, const struct event *count)
+{
+    return call_overlap_ms(interval_of(p), call_interval_near(count, interval_of(p))) > 0;
+}
+
 /* Asterisk's own records are of different calls, even if they overlap. A report of either of its phones
  * would replace an added call. */
 static bool may_be_same_call(const struct plan *p, const struct event *other)
 {
     const struct event_correction *c = other->correction;
     const struct call_note *its = c != NULL ? c->note : NULL;
+    struct event original = c != NULL && c->original != NULL ? *c->original : *other;
 
     if ((!lacks_id(&p->note) && !lacks_id(its)) || !is_text(other->name, p->note.quota) ||
         (its != NULL && its->key.hash == p->note.key.hash))
@@ -135,9 +143,8 @@ static bool may_be_same_call(const struct plan *p, const struct event *other)
     if (!is_of_phone(other, billed_phone(&p->note)) &&
         !(p->note.origin == CALL_ADDED && is_of_phone(other, p->note.phone)))
         return false;
-    return call_overlap_ms(interval_of(p), call_interval_of_count(other)) > 0 ||
-           (c != NULL && c->original != NULL &&
-            call_overlap_ms(interval_of(p), call_interval_of_count(c->original)) > 0);
+    original.is_estimate &= its == NULL || call_note_seconds(its) == 0;
+    return overlaps(p, other) || overlaps(p, &original);
 }
 
 static json_t *describe_overlap(const struct event *other)

@@ -11,8 +11,9 @@
 
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 
-static bool read_since(const struct call_search *search, uint64_t before_ms, event_fn *fn,
-                       void *arg)
+/* Reads from before_ms before the call to after_ms after it. */
+static bool read_around(const struct call_search *search, uint64_t before_ms,
+                        uint64_t after_ms, event_fn *fn, void *arg)
 {
     const uint64_t ms = call_key_ms(search->key);
     struct event_query q = {
@@ -20,7 +21,7 @@ static bool read_since(const struct call_search *search, uint64_t before_ms, eve
                     .filter = {.has_since = true,
                                .since_ms = ms - min_u64(ms, before_ms),
                                .has_until = true,
-                               .until_ms = ms + DAY_MS},
+                               .until_ms = ms + after_ms},
                     .use_archive = true,
                     .use_fetched = true,
                     .subject = "calls"},
@@ -41,9 +42,15 @@ static bool read_since(const struct call_search *search, uint64_t before_ms, eve
     return ok && !q.stopped;
 }
 
+static bool read_near(const struct call_search *search, event_fn *fn, void *arg)
+{
+    return read_around(search, DAY_MS, DAY_MS, fn, arg);
+}
+
+/* A count that is not dated has the time of its arrival. */
 bool call_search_read(const struct call_search *search, event_fn *fn, void *arg)
 {
-    return read_since(search, DAY_MS, fn, arg);
+    return read_around(search, DAY_MS, CALL_REPORT_KEPT_MS, fn, arg);
 }
 
 /* ---- the count that has the key ---- */
@@ -215,7 +222,7 @@ static bool find_legs(const struct call_search *search, struct call_note *note,
 {
     const struct stay_interval always = {0, UINT64_MAX};
     struct phone_log p = {.note = note};
-    const bool ok = read_since(search, CALL_REPORT_KEPT_MS, collect, &p) &&
+    const bool ok = read_around(search, CALL_REPORT_KEPT_MS, DAY_MS, collect, &p) &&
                     stay_calls_prepare(&p.log);
     const struct stay_event *own = ok ? find_event(&p.log, note) : NULL, *call;
 
@@ -247,13 +254,13 @@ bool call_search_find(const struct call_search *search, bool is_by_id,
     struct call_key billed;
 
     *found = (struct found_call){.exists = false};
-    if (!call_search_read(search, find_by_key, &m.finder))
+    if (!read_near(search, find_by_key, &m.finder))
         return false;
     m.note = found->note;
     if (!found->is_counted && m.note.origin != CALL_ADDED_BY_ID)
         return true;
     if (m.note.revision == 0 && strcmp(m.note.quota, MINUTES_QUOTA) != 0 &&
-        !call_search_read(search, find_by_meter, &m))
+        !read_near(search, find_by_meter, &m))
         return false;
     billed = found->note.key;
     if (!find_legs(search, &found->note, &billed))
@@ -261,6 +268,6 @@ bool call_search_find(const struct call_search *search, bool is_by_id,
     if (found->note.revision != 0 || billed.hash == found->note.key.hash)
         return true;
     m.finder = (struct finder){.key = billed, .found = found};
-    return call_search_read(search, find_by_key, &m.finder) &&
+    return read_near(search, find_by_key, &m.finder) &&
            find_legs(search, &found->note, &billed);
 }

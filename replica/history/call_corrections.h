@@ -43,6 +43,11 @@ struct call_interval {
 };
 
 struct call_interval call_interval_of_count(const struct event *count);
+/* Some counts do not say exactly when their call was: an estimate lacks its end, and a count that is not
+ * dated may have been late. Returns the interval that such a count has if it can be of `call`, and
+ * otherwise its own. */
+struct call_interval call_interval_near(const struct event *count,
+                                        struct call_interval call);
 struct call_interval call_interval_of_added(const struct call_note *note);
 /* Returns 0 for successive calls, although rounding makes those overlap by up to a second. */
 uint64_t call_overlap_ms(struct call_interval a, struct call_interval b);

@@ -175,6 +175,7 @@ bool payment_check_debt(const struct payment *p, int64_t total,
 static bool check_stay(const struct payment *p, struct payment_refusal *refusal)
 {
     const struct stay_note *stay = &p->facts->stay;
+    const char *person = stay_note_is_removal(stay) ? "user" : "guest";
     char name[KEY_ESCAPED_SIZE];
 
     if (p->undoes_ms > stay_note_open_ms(stay))
@@ -183,10 +184,9 @@ static bool check_stay(const struct payment *p, struct payment_refusal *refusal)
         if (is_of(p, stay_total_quota(&stay->quota, total).name))
             return refuse(
                 refusal, "stay_closed", NULL,
-                "%s has been %s since, so an undo would change the next %s's balance. To correct the closed stay, undo the %s first",
+                "%s has been %s since, so this would change the next %s's balance. Settle it with the former %s, or undo the %s first",
                 name_of(p->facts->key, name),
-                stay_note_is_removal(stay) ? "removed" : "checked out",
-                stay_note_is_removal(stay) ? "user" : "guest",
+                stay_note_is_removal(stay) ? "removed" : "checked out", person, person,
                 stay_note_is_removal(stay) ? "removal" : "check-out");
     return true;
 }

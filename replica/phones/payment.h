@@ -12,7 +12,7 @@ struct payment {
     const struct phone_facts *facts;
     struct stay_quota quota;
     int32_t amount; /* to add to the total, so it is positive for a take-back */
-    /* The wall-clock time of the correction that this one reverses, or 0. */
+    /* The wall-clock time of the correction or the call that this one reverses, or 0. */
     uint64_t undoes_ms;
     bool is_forced;
 };

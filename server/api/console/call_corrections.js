@@ -18,8 +18,11 @@ function secondsOf(text) {
     return text.split(":").reduce((sum, part) => 60 * sum + Number(part), 0);
 }
 
-/** The keys are those of the command that tallyctl prints, so the two cannot both apply. @param {Refund} refund */
-function offerRefund({phone, name, amount, id}) {
+/**
+ * The keys are those of the command that tallyctl prints, so the two cannot both apply.
+ * @param {Refund} refund @param {number} answeredMs
+ */
+function offerRefund({phone, name, amount, id}, answeredMs) {
     const isRefund = amount > 0, minutes = plural(Math.abs(amount), "minute");
 
     confirmAction(isRefund ? "Refund" : "Take back", minutes,
@@ -29,7 +32,7 @@ function offerRefund({phone, name, amount, id}) {
                       isRefund ? `Refunded ${minutes}.` : `Took back ${minutes}.`,
                       await request("POST", `phone/balances/${name}`, {},
                                     {phone, per: "none", amount: Math.abs(amount), take_back: !isRefund, force: true,
-                                     reason: `call ${id.split("-")[0]}`},
+                                     undoes_ms: answeredMs, reason: `call ${id.split("-")[0]}`},
                                     {key: isRefund ? id : `take-back:${id}`})));
 }
 
@@ -45,7 +48,7 @@ async function send(method, path, body, done) {
     notifyWritten(result.changed ? done : "Nothing has changed.",
                   {...result, warnings: [...warnings, ...refund && !mayRefund ? [{message}] : []]});
     if (mayRefund)
-        offerRefund(refund);
+        offerRefund(refund, result.call.time_ms);
 }
 
 /**

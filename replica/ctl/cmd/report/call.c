@@ -123,23 +123,26 @@ static void print_call(const json_t *response)
     }
 }
 
-/* A take-back is forced, because the bill shows the call as paid even if that leaves a debt. */
-static json_t *refund_command(const json_t *refund)
+/* A take-back is forced, because the bill shows the call as paid even if that leaves a debt. The
+ * call's time lets the node refuse the command after a check-out. */
+static json_t *refund_command(const json_t *refund, const json_t *call)
 {
     const char *name = json_get_text(refund, "name", ""),
                *id = json_get_text(refund, "id", "");
     const json_int_t amount = json_get_number(refund, "amount");
+    const bool is_own = strcmp(name, PREPAID_QUOTA) != 0;
     char phone[KEY_ESCAPED_SIZE * 4] = "";
 
-    shell_append_word(phone, sizeof phone, json_get_text(refund, "phone", ""));
-    if (strcmp(name, PREPAID_QUOTA) == 0)
+    if (json_object_get(refund, "phone") == NULL)
         return json_sprintf(
-            "tallyctl credit %s --minutes %lld%s --id %s --reason 'call %.16s'", phone,
-            llabs(amount), amount < 0 ? " --take-back --force" : "", id, id);
+            "tallyctl add %s %lld --per none --id %s --reason 'call %.16s'", name,
+            -amount, id, id);
+    shell_append_word(phone, sizeof phone, json_get_text(refund, "phone", ""));
     return json_sprintf(
-        "tallyctl add %s %lld%s%s --per none --id %s --reason 'call %.16s'", name,
-        -amount, json_object_get(refund, "phone") != NULL ? " --of " : "",
-        json_object_get(refund, "phone") != NULL ? phone : "", id, id);
+        "tallyctl credit %s%s%s --minutes %lld%s --id %s --answered %lld --reason 'call %.16s'",
+        phone, is_own ? " --name " : "", is_own ? name : "", llabs(amount),
+        amount < 0 ? " --take-back --force" : "", id, json_get_number(call, "time_ms"),
+        id);
 }
 
 static void print_refund(const json_t *refund)
@@ -165,7 +168,8 @@ static void print_result(const struct ctl *ctl, json_t *response)
     json_t *refund = json_object_get(response, "refund");
 
     if (refund != NULL && !json_get_true(refund, "checked_out"))
-        json_object_set_new(refund, "command", refund_command(refund));
+        json_object_set_new(refund, "command",
+                            refund_command(refund, json_object_get(response, "call")));
     if (ctl->json) {
         ctl_print_json(response);
         return;

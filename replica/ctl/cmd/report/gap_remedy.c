@@ -22,8 +22,7 @@
     ". Add each answered call with: tallyctl call --add --of PHONE --answered TIME --seconds N "       \
     "--route ROUTE --reason TEXT. That refuses a call which the bill has, and a late report replaces " \
     "the added one. An added call is to bill, so take no credit for it. Give an estimated call its "   \
-    "length with: tallyctl call KEY --seconds N. With an include file from "                           \
-    "before 0.13.0, a late count has the time of its arrival: add no call whose id the statement lists"
+    "length with: tallyctl call KEY --seconds N"
 #define NOT_BILLED \
     "This gap does not affect bills. If you need the history of these names, read it from "
 
