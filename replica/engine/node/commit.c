@@ -6,6 +6,7 @@
 
 #include "common/base/log.h"
 #include "common/request/call_report.h"
+#include "common/request/refusal.h"
 #include "replica/engine/block/forks.h"
 #include "replica/engine/block/stream_mark.h"
 #include "replica/engine/block/streams.h"
@@ -80,6 +81,26 @@ static enum err count_report(struct node *node, const struct msg_request *report
     return ERR_OK;
 }
 
+/* Returns true if it has refused the report, which Asterisk then retries. The writes that the node lacks
+ * may include the check-out of the call's guest. A call that has just ended does not wait for them,
+ * because it holds its phone's credit until it is reported. */
+static bool postpone_report(struct node *node, const struct msg_request *report,
+                            uint64_t completion_id, struct node_time now)
+{
+    enum { LATE_MS = 10 * 1000 };
+
+    if (!core_is_behind(node->core) ||
+        call_report_count_ms(report, now.wall_ms) + LATE_MS > now.wall_ms)
+        return false;
+    for (; report != NULL; report = report->next_count) {
+        struct msg_response response = {.id = report->id};
+
+        refusal_set(&response, REFUSAL_NOT_READY, 0);
+        node->config.reply(node->config.reply_arg, completion_id, &response);
+    }
+    return true;
+}
+
 enum err node_count(struct node *node, const struct msg_request *request,
                     uint64_t completion_id, struct node_time now)
 {
@@ -94,6 +115,8 @@ enum err node_count(struct node *node, const struct msg_request *request,
     if (request->verb == VERB_LIMIT || request->is_report ||
         (request->verb == VERB_COUNT && msg_names_quota(request)))
         set_calendar(node, call_report_count_ms(request, now.wall_ms));
+    if (request->is_report && postpone_report(node, request, completion_id, now))
+        return ERR_OK;
     if (request->next_count != NULL)
         return count_report(node, request, completion_id, now);
     verdict =

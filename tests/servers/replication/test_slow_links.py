@@ -5,6 +5,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from support.call_reports import report
 from support.cluster import Cluster
 from support.harness import LONG, call, eventually
 from support.monitored_node import MonitoredNode, unwrap
@@ -37,10 +38,13 @@ class SlowLinks(Cluster):
         for relay in self.relays:
             relay.latency_s, relay.bytes_per_s = latency_s, bytes_per_s
 
-    def start_slow_transfer(self):
+    def import_numbers(self):
         with open(f"{self.folder}/list", "w", encoding="utf-8") as file:
             file.write("\n".join(NUMBERS))
         self.source.ctl("notes", "dnc", "--import", file.name, "--yes")
+
+    def start_slow_transfer(self):
+        self.import_numbers()
         self.shape(bytes_per_s=8000)
         self.late.launch()
 
@@ -111,6 +115,23 @@ class SlowLinks(Cluster):
         self.wait_health(200, "ok")
         self.assertEqual(self.late.count("hits")["TALLY_STATUS"], "PROVISIONAL")
         self.finish_transfer()
+
+    def test_a_returning_node_keeps_a_late_report_from_the_guest_after_a_check_out_that_it_has_missed(self):
+        def send(call_id, phone, ago):
+            return report(self.late, call_id, 120, f"minutes,of={phone},per=month", f"prepaid,of={phone}", ago=ago)
+
+        self.late.stop()
+        self.shape(bytes_per_s=8000)
+        self.import_numbers()
+        self.source.ctl("check-out", "301", "--ignore-unreachable", check=False)
+        self.source.ctl("credit", "301", "--minutes", "30")
+        self.late.launch().wait_serving()
+        self.assertNotIn(send("c1", "301", 600), ("FINAL", "PROVISIONAL", "DENIED"))
+        self.wait_for_backlog()
+        self.assertEqual((send("c1", "301", 600), send("c2", "302", 0)), ("UNAVAILABLE", "PROVISIONAL"))
+        self.finish_transfer()
+        self.assertIn(send("c1", "301", 600), ("FINAL", "PROVISIONAL"))
+        self.assertEqual(self.late.ctl("get", "prepaid", "--of", "301", "--per", "none").stdout, "-30\n")
 
     def first_read_after_missing(self, value):
         """Writes a note while the distant node is down. Returns what it first serves, and after how many seconds."""
