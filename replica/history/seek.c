@@ -25,11 +25,6 @@ static struct history_seek_segment *add_segment(struct history_seek_index *index
     return &index->segments[index->count++];
 }
 
-static bool has_key(const struct stream *stream, const struct public_key *key)
-{
-    return key != NULL && memcmp(stream->key.byte, key->byte, sizeof key->byte) == 0;
-}
-
 static enum err index_frame(void *arg, const struct wal_mark *mark,
                             const struct wal_frame *frame)
 {
@@ -62,9 +57,6 @@ enum err history_seek_build(struct history_seek_index *index, struct disk *disk,
     enum err err;
 
     index->count = 0;
-    index->single_node = own != NULL;
-    for (const struct stream *s = streams->table; s != NULL; s = s->hh.next)
-        index->single_node = index->single_node && has_key(s, own);
     err = wal_look(disk, index_frame, &builder, &end);
     /* bound_ms is the time by which all of the log before a segment had been written.
      * Where it is unknown, use the next segment's: whatever precedes a segment precedes
@@ -111,30 +103,6 @@ size_t history_seek_since(const struct history_seek_index *index, uint64_t since
     const size_t outside = latest_before(index, since_ms);
 
     return outside > 0 ? latest_before(index, index->segments[outside].bound_ms) : 0;
-}
-
-size_t history_seek_until(const struct history_seek_index *index, uint64_t until_ms,
-                          uint64_t now_ms)
-{
-    uint64_t outside_ms = now_ms + HISTORY_SKEW_MS;
-    size_t end = index->count;
-
-    for (size_t i = index->count; index->single_node && i-- > 0;) {
-        const struct history_seek_segment *segment = &index->segments[i];
-
-        if (!segment->is_dated)
-            continue;
-        if (segment->bound_ms > outside_ms || segment->bound_ms < HISTORY_SKEW_MS ||
-            segment->bound_ms - HISTORY_SKEW_MS < until_ms)
-            break;
-        outside_ms = segment->bound_ms;
-        end = i;
-    }
-    while (end < index->count &&
-           (!index->segments[end].is_dated ||
-            index->segments[end].bound_ms < outside_ms + HISTORY_SKEW_MS))
-        end++;
-    return end;
 }
 
 size_t history_seek_lsn(const struct history_seek_index *index, uint64_t lsn)

@@ -2,8 +2,8 @@
  * used to find a point in time or the most recent counts without reading the whole log.
  * Read-only.
  *
- * Any date may come from a wrong clock. A seek therefore relies only on dates that ascend. Beyond
- * the first date that is outside the range, it includes at least one segment and HISTORY_SKEW_MS
+ * Any date may come from a wrong clock. A seek therefore relies only on dates that ascend. Before
+ * the last date that precedes the range, it includes at least one segment and HISTORY_SKEW_MS
  * more. A correctly dated block can be missed only if the clock was wrong for longer than both. */
 #ifndef REPLICA_HISTORY_SEEK_H
 #define REPLICA_HISTORY_SEEK_H
@@ -21,6 +21,12 @@
  * without an RTC battery. */
 enum { HISTORY_SKEW_MS = 2 * 3600 * 1000 };
 
+/* Returns true if one time is before another by more than clocks can explain. */
+static inline bool history_precedes(uint64_t earlier_ms, uint64_t later_ms)
+{
+    return later_ms > HISTORY_SKEW_MS && earlier_ms < later_ms - HISTORY_SKEW_MS;
+}
+
 struct history_seek_segment {
     struct wal_mark mark; /* position of the segment's first frame */
     /* Everything before this segment was written no later than this time, by the local
@@ -36,8 +42,6 @@ struct history_seek_segment {
 struct history_seek_index {
     struct history_seek_segment *segments; /* oldest first */
     size_t count, capacity;
-    /* This node wrote every block in the log, so none arrives late from a peer. */
-    bool single_node;
 };
 
 /* Builds the index from the start of each log segment. `own` is this node's public key,
@@ -54,11 +58,6 @@ bool history_seek_covers(const struct history_seek_index *index, uint64_t since_
  * made at or after since_ms.
  * 0 may also mean that the index does not reach back that far. */
 size_t history_seek_since(const struct history_seek_index *index, uint64_t since_ms);
-/* Returns the index of the first segment from which on there is no count older than
- * until_ms. Returns index->count if there is no such segment, or if the node has peers,
- * whose blocks can arrive late. A date after now_ms is not trusted. */
-size_t history_seek_until(const struct history_seek_index *index, uint64_t until_ms,
-                          uint64_t now_ms);
 /* Returns the index of the last segment that starts at or before `lsn`, or 0 if none
  * does. */
 size_t history_seek_lsn(const struct history_seek_index *index, uint64_t lsn);

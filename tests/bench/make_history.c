@@ -26,6 +26,7 @@
 #include "replica/engine/dir/key.h"
 #include "replica/engine/dir/state_dir.h"
 #include "replica/engine/node/node.h"
+#include "replica/history/date_scan.h"
 
 enum {
     FIRST_PHONE = 100,
@@ -215,6 +216,20 @@ static void write_day(struct site *s, uint64_t start_ms, unsigned days_left)
     printf("%" PRIu64 " %" PRIu64 "\n", start_ms / 1000, minutes);
 }
 
+static void write_index(const struct site *s)
+{
+    const struct date_scan scan = {.limit_lsn = wal_mark(node_wal(s->node)).lsn};
+    struct date_index index = {0};
+    struct writer w;
+
+    check(date_scan_run(&scan, "log", &index), "read the dates");
+    w = date_index_encode(&index);
+    check(w.full ? ERR_MEMORY : state_dir_put("log/" DATE_INDEX_FILE, w.start, w.len),
+          "write the dates");
+    free(w.start);
+    date_index_clear(&index);
+}
+
 static void write_history(struct site *s, unsigned days)
 {
     const uint64_t today_ms = clock_wall_ms() / DAY_MS * DAY_MS,
@@ -245,6 +260,7 @@ static void write_history(struct site *s, unsigned days)
         write_day(s, start_ms + (uint64_t)day * DAY_MS, days - day);
     node_want_checkpoint(s->node);
     settle(s);
+    write_index(s);
     node_close(s->node);
     disk_posix_close(config.disk);
 }

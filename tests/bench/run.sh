@@ -35,7 +35,7 @@
 #                      year       one day, and the last 20 events, of a year's log against that day alone; writes 4 GiB,
 #                                 and runs only if it is named
 #                      years      everyday tasks of a hotel and an office with ten years of history against one: CPU time
-#                                 and memory; writes 2 GiB, and runs only if it is named
+#                                 and memory, also in a pair; writes 2 GiB, and runs only if it is named
 #                      cluster    three nodes beside one: throughput, delay, catch-up, CPU at rest
 #                      fetch      a new node fetches 1 GiB of history against 100 MiB: CPU time, extra memory, and p99 of
 #                                 calls; writes 2 GiB, and runs only if it is named
@@ -68,7 +68,7 @@
 #                      soak       10 minutes of calls; likewise
 #   --soak MINUTES   the soak besides, for so long
 #   --baseline DIR   the bin directory of another build, for the parts `asterisk`, `load`, `calls`, `http`, `mixed`,
-#                    `contention`, `log`, `replace`, `reports`, `rules`, `state`, `stays` and `writes`. `asterisk`
+#                    `contention`, `log`, `replace`, `reports`, `rules`, `state`, `stays`, `writes` and `years`. `asterisk`
 #                    and `rules` also need its source tree, in DIR/../..
 #   --lines N        length of the list in the parts `replace`, `lists`, `state` and `lifecycle`; events in `reports`
 #                    and `history`

@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import json
 import os
+import re
 import shutil
 import subprocess
 import time
@@ -14,7 +15,8 @@ from pathlib import Path
 from figures import Report, Series
 from processes import Failed, repeating
 from rivals import Measured, new_folder
-from support.harness import BIN, die_with_parent, free_port
+from support.cluster import Member
+from support.harness import BIN, die_with_parent, eventually, free_port
 from support.http_api import api_settings, request, token, wait_serving
 from support.made_history import make_history
 from support.shifted_clock import DAY
@@ -37,11 +39,12 @@ class Site(Measured):
 
     def __init__(self, kind: str, days: int, calls_per_day: int):
         self.api = free_port()
-        super().__init__(new_folder(f"{kind}-{days}"), log="segment-size = 1m",
-                         scripts=api_settings(self.api, token("desk", read="*", write="*", history="*")))
+        self.sections = api_settings(self.api, token("desk", read="*", write="*", history="*"))
+        super().__init__(new_folder(f"{kind}-{days}"), log="segment-size = 1m", scripts=self.sections)
         self.env = dict(os.environ, TZ="UTC0")
         self.months = make_history(self.state, kind, days, calls_per_day)
         self.phones = map(str, itertools.cycle(range(110, 200)))  # for the tasks that change one
+        self.new_phones = map(str, itertools.count(1000))
         self.used_seconds, self.peak_kib = 0.0, 0
 
     def sample(self, pids: list[int]) -> None:
@@ -55,8 +58,8 @@ class Site(Measured):
         ticks = sum(int(field) for stat in stats for field in stat[13:15])
         return self.used_seconds + self.cpu() + ticks / os.sysconf("SC_CLK_TCK")
 
-    def command(self, *words: str, codes: tuple[int, ...] = (0,)) -> str:
-        with subprocess.Popen([os.path.join(BIN, "tallyctl"), "-c", self.conf, *words], env=self.env, text=True,
+    def command(self, *words: str, codes: tuple[int, ...] = (0,), programs: str = BIN) -> str:
+        with subprocess.Popen([os.path.join(programs, "tallyctl"), "-c", self.conf, *words], env=self.env, text=True,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               preexec_fn=die_with_parent) as process:
             with repeating(lambda: self.sample([process.pid]), SAMPLE_SECONDS):
@@ -84,6 +87,20 @@ class Site(Measured):
         self.start()
         wait_serving(self.api)
 
+    def add_peer(self, stack: contextlib.ExitStack) -> None:
+        """Makes this node one of a pair. The other keeps two days of history, so it has little to fetch."""
+        peer, port = Member(os.path.join(self.folder, "peer"), "peer", log="keep-time = 2d"), free_port()
+        stack.callback(peer.close)
+        key, = re.findall(r"(?m)^key +(\w{64})$", self.ctl("key").stdout)
+        peer.knows(("test", f"127.0.0.1:{port}", key))
+        self.stop()
+        self.write_conf(node=f"peer-listen = 127.0.0.1:{port}", log="segment-size = 1m",
+                        scripts=f"{self.sections}\n[peer peer]\naddress = {peer.address}\nkey = {peer.key}\n")
+        peer.launch()
+        self.serve()
+        eventually(lambda: not peer.status()["joining"] and peer.status()["history"]["fetch"]["state"] == "complete" and
+                   self.ctl("bill", "--month", "last", check=False).returncode == 0, 120, "the pair is in sync")
+
 
 # ---- the tasks ----
 
@@ -104,6 +121,11 @@ def older_stay(site: Site) -> None:
 
 def oldest_stay(site: Site) -> None:
     site.command("bill", "--of", "101", "--stay", f"{list(site.months)[1]}-15")
+
+
+def first_check_out(site: Site) -> None:
+    site.ctl("count", "minutes", "--of", phone := next(site.new_phones), "--per", "month")
+    site.command("check-out", phone)
 
 
 def room_page(site: Site) -> None:
@@ -149,17 +171,18 @@ COMMON: dict[str, Task] = {
     "doctor": lambda site: site.command("doctor", codes=(0, 1)),
     "a restart": restart,
     "a later night's backup": backup}
+PAIR: dict[str, Task] = {"an old month's bill": COMMON["an old month's bill"],
+                         "a stay of the log's second month": oldest_stay, "a first check-out": first_check_out}
 TASKS: dict[str, dict[str, Task]] = {
     "hotel": {"a check-out": lambda site: site.command("check-out", next(site.phones), "--id", str(time.time())),
-              f"a stay of {STAY_AGE_DAYS} days ago": older_stay, "a stay of the log's second month": oldest_stay,
-              "a phone's page": room_page, **COMMON},
+              f"a stay of {STAY_AGE_DAYS} days ago": older_stay, "a phone's page": room_page, **PAIR, **COMMON},
     "office": {"a removal": lambda site: site.command("phone", next(site.phones), "--remove", "--label", "Next user"),
                "a phone's page": office_page, **COMMON}}
 
 
-def measure(report: Report, settings, kind: str, sites: list[Site]) -> None:
+def measure(report: Report, settings, kind: str, tasks: dict[str, Task], sites: list[Site]) -> None:
     repeats = REPEATS if settings.full else 1
-    for name, task in TASKS[kind].items():
+    for name, task in tasks.items():
         report.say(f"{kind}: {name}")
         cpu, memory = collections.defaultdict(Series), collections.defaultdict(Series)
         for site in sites:  # This fills the page cache, and makes the first night's backup.
@@ -176,6 +199,18 @@ def measure(report: Report, settings, kind: str, sites: list[Site]) -> None:
                        "one year:", goal, unit)
 
 
+def compare_with_baseline(report: Report, settings, kind: str, site: Site) -> None:
+    """Both builds of tallyctl read the log of the same node."""
+    for words, (name, index) in itertools.product(("bill", "report minutes"), (("last", -2), ("an old", 1))):
+        cpu = collections.defaultdict(Series)
+        for _, programs in itertools.product(range(settings.rounds), (BIN, settings.baseline)):
+            before = site.used_seconds
+            site.command(*words.split(), "--month", list(site.months)[index], programs=programs)
+            cpu[programs].add((site.used_seconds - before) * 1000)
+        report.row("years", f"{kind}: {words} of {name} month: CPU time", cpu[BIN], cpu[settings.baseline],
+                   "baseline:", "1 or less", "ms")
+
+
 def years(report: Report, settings) -> None:
     for kind in TASKS:
         with contextlib.ExitStack() as stack:
@@ -188,4 +223,12 @@ def years(report: Report, settings) -> None:
                 site.serve()
                 for route in "national", "mobile", "abroad":
                     site.ctl("price", route, "0.10", "EUR")
-            measure(report, settings, kind, sites)
+            measure(report, settings, kind, TASKS[kind], sites)
+            if settings.baseline:
+                compare_with_baseline(report, settings, kind, sites[0])
+            if kind == "hotel":
+                for site in sites:
+                    site.add_peer(stack)
+                measure(report, settings, "hotel in a pair", PAIR, sites)
+                if settings.baseline:
+                    compare_with_baseline(report, settings, "hotel in a pair", sites[0])

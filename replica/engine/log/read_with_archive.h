@@ -33,15 +33,14 @@ int with_archive_extend(struct disk *disk, const char *archive, unsigned seconds
 /* Makes the archive's fetched files (chunk.h) available, as with_archive_add() does, but adds no
  * segment. */
 void with_archive_attach(struct disk *disk, const char *archive, unsigned seconds);
-/* Passes the start of each live and retained segment to `fn`, newest first, at the cost of one small
- * read each. first_block is unverified, and all zeros if the first record is no block. It stops when `fn`
- * returns false, and at a segment that is missing or unreadable. */
-typedef bool with_archive_start_fn(void *arg, const struct wal_segment *segment,
-                                   const struct block_head *first_block);
-void with_archive_each_start(struct disk *disk, with_archive_start_fn *fn, void *arg);
-/* Removes all added segments. If `last` is the number of a retained segment, it becomes the log's only
- * one, before which others can be added, and this returns true. Otherwise the log is the live one. */
-bool with_archive_end_at(struct disk *disk, uint64_t last);
+/* Removes all added segments, and makes the log end before the old or oldest live segment `number`, whose
+ * first frame is at `begin`. Its predecessors can then be added. Returns false, and changes nothing, for a
+ * later segment. */
+bool with_archive_end_at(struct disk *disk, uint64_t number, struct wal_mark begin);
+/* Removes all added segments, and makes the log the live one again. */
+void with_archive_end_live(struct disk *disk);
+/* Returns the number of the oldest segment that the log has now. */
+uint64_t with_archive_first(struct disk *disk);
 /* Returns how many segments have been added. */
 size_t with_archive_count(const struct disk *disk);
 /* Returns the path of the damaged segment at which with_archive_add() stopped, or NULL if

@@ -6,7 +6,12 @@
 #include "replica/engine/disk/disk.h"
 
 /* A new format of a payload needs a new type. */
-enum record_type { RECORD_START = 1, RECORD_SKIPS = 2, RECORD_CHUNK = 3 };
+enum record_type {
+    RECORD_START = 1,
+    RECORD_SKIPS = 2,
+    RECORD_CHUNK = 3,
+    RECORD_DATES = 4
+};
 enum { RECORD_HEADER = 16, RECORD_PAYLOAD_MAX = 32 << 20 };
 
 struct record {

@@ -55,12 +55,6 @@ enum {
 };
 bool wal_segment_follows(const uint8_t bytes[WAL_SEGMENT_BEGIN], uint64_t *check);
 enum err wal_segment_end(const uint8_t *bytes, size_t len, uint64_t lsn, uint64_t *check);
-/* Reads a segment's header and the head of its first block, without verifying that block's frame.
- * *block is all zeros if the first record is no block.
- * Errors: ERR_AGAIN  no frame begins the segment
- *         ERR_NOT_FOUND, ERR_IO, and those of wal_segment_parse() */
-enum err wal_segment_peek(struct disk *disk, const char *name, uint64_t number,
-                          struct wal_segment *segment, struct block_head *block);
 /* Sets *used to the offset at which the unused end of a segment of `size` bytes begins,
  * rounded up to a page. Reads only a few pages, so damage can mislead it. Errors: ERR_IO. */
 enum err wal_segment_used(struct disk_file *file, uint64_t size, uint64_t *used);

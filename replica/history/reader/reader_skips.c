@@ -79,6 +79,8 @@ enum err reader_read_skip(struct history *h, const struct skip *skip,
 
     coverage_begin_skip(&h->coverage, skip);
     for (size_t i = count_needed(h, skip, read_since_ms); err == ERR_OK && i-- > 0;) {
+        if (reader_skips_chunk(h, &skip->chunk[i]))
+            continue;
         err = skip_read_chunk(skip, i, h->disk, fn, arg);
         if (err != ERR_OK && err != ERR_AGAIN && err != ERR_MEMORY) {
             report_unread(h, skip, i, err);
@@ -86,14 +88,4 @@ enum err reader_read_skip(struct history *h, const struct skip *skip,
         }
     }
     return err == ERR_OK && !coverage_end_skip(&h->coverage, skip) ? ERR_MEMORY : err;
-}
-
-bool reader_has_skip_from(const struct history *h, uint64_t lsn)
-{
-    struct skips skips = {0};
-    const bool found = skips_load(&skips, h->disk) == ERR_OK && skips.count > 0 &&
-                       skips.skip[skips.count - 1].lsn >= lsn;
-
-    skips_clear(&skips);
-    return found;
 }

@@ -144,8 +144,7 @@ enum ctl_exit history_get_range(struct ctl *ctl, struct history_range *range)
     json_t *peers = NULL;
     enum ctl_exit code;
 
-    /* The checkpoint of a stopped node shows whether it has had peers. */
-    *range = (struct history_range){.limit = UINT64_MAX, .standalone = true};
+    *range = (struct history_range){.limit = UINT64_MAX};
     code = ctl->node.running ? request_range(ctl, range, &peers) : CTL_OK;
     json_decref(peers);
     return code;
