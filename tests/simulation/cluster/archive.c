@@ -354,7 +354,7 @@ static void tell_notes(const struct archive *a, const struct archived *block)
         return;
     cursor = block_ops(&b);
     while (block_next_op(&cursor, &op))
-        if (op.kind == OP_NUMBERED || op.kind == OP_REPEATED)
+        if (op.kind == OP_NUMBERED || op.kind == OP_UNNUMBERED || op.kind == OP_REPEATED)
             a->noted(a->noted_arg, block, history_counter(op.key, op.key_len), &op);
 }
 

@@ -62,7 +62,7 @@ struct archive;
 struct archive *archive_new(const struct crypto *crypto, const struct key_pair *keys,
                             unsigned nodes);
 void archive_free(struct archive *a);
-/* Tell of each note of numbers (OP_NUMBERED, OP_REPEATED) whose block is durable somewhere for the first time. */
+/* Tell of each note of numbers (OP_NUMBERED, OP_UNNUMBERED, OP_REPEATED) whose block is durable somewhere for the first time. */
 typedef void archive_note_fn(void *arg, const struct archived *block, uint32_t counter,
                              const struct op *op);
 void archive_on_note(struct archive *a, archive_note_fn *noted, void *arg);

@@ -14,6 +14,7 @@ enum action {
     CALLS,       /* `amount` simultaneous counts */
     PROBE,       /* a count that must get a FINAL number within `amount` ms */
     PROBE_ABOVE, /* a PROBE whose number must also exceed the node's current total */
+    LAST_NUMBER, /* a count, and its retry, whose max is 1 above the node's total */
     CUT_ETCD,    /* cuts the node off from etcd, or reconnects it if `amount` is 0 */
     ADMIT,       /* adds the node to the peer lists of the others */
     ISOLATE,     /* cuts the node off from its peers, but not from etcd */
@@ -222,6 +223,12 @@ static const struct step slow_loser[] = {
     {8000, ISOLATE, A}, {0, CALLS, A, 5000}, {2000, WRITE_NOTE, A}, {100, FORGET_NOTE, B},
     {54000, HEAL}, {0, THIN, B}, {20000, HEAL}, READ_OFTEN(B), {0, END}};
 
+/* Two nodes race for the last number of a counter, again and again. */
+#define COUNTS_RACE {2000, LAST_NUMBER, A}, {0, LAST_NUMBER, B}
+static const struct step last_numbers[] = {
+    {8000, PROBE, A, 15000}, {3000, PROBE, B, 15000}, COUNTS_RACE, COUNTS_RACE, COUNTS_RACE,
+    COUNTS_RACE, COUNTS_RACE, COUNTS_RACE, COUNTS_RACE, COUNTS_RACE, {5000, END}};
+
 /* A node forgets its peers' leases again and again, and gets calls as soon as it starts. */
 #define RESTORE_SOON {10000, RESTORE, A}, {100, START, A}
 static const struct step repeated_restore[] = {
@@ -262,6 +269,7 @@ static const struct scenario {
     {&kind_notes, 68, slow_winner, 3, 2000},
     {&kind_notes, 80, slow_loser, 2, 2000},
     {&kind_notes, 92, writes_behind_a_lock, 3, 2000},
+    {&kind_notes, 94, last_numbers, 2, NEVER_MS},
     {&kind_limits, 8, repeated_restore, 3, 2000},
 };
 
@@ -369,6 +377,19 @@ static void admit(struct cluster *c, unsigned node)
     }
 }
 
+static void count_last_number(struct member *m)
+{
+    const struct item *counter = core_seek_counter(node_core(m->process), "", 0, false);
+    struct msg_request *request;
+
+    load_waiting(m, 3000, false);
+    request = &m->queue.last->req;
+    request->max_kind = MAX_HARD;
+    request->max = (counter != NULL ? counter->total : 0) + 1;
+    load_ask(m, request);
+    m->queue.last->tries = 1;
+}
+
 static void perform(struct cluster *c, const struct step *step)
 {
     struct member *m = c->member[step->node];
@@ -389,6 +410,9 @@ static void perform(struct cluster *c, const struct step *step)
         load_waiting(m, step->amount, true);
         m->queue.last->exceeds =
             core_seek_counter(node_core(m->process), "", 0, false)->total;
+        break;
+    case LAST_NUMBER:
+        count_last_number(m);
         break;
     case CUT_ETCD:
         m->cut_from_etcd = step->amount != 0;

@@ -8,6 +8,7 @@
 #include "common/request/msg.h"
 
 struct cluster;
+struct lost_races;
 struct member;
 struct store;
 struct numbers;
@@ -24,6 +25,8 @@ void sim_final_numbers_check(const struct member *m, uint32_t counter,
  * different counter. */
 void sim_final_numbers_check_vote(const struct member *m, uint32_t counter,
                                   unsigned person, const struct msg_response *response);
+/* The history must have etcd. */
+struct lost_races *sim_final_numbers_lost_races(const struct cluster *c);
 /* Returns true if some node is stuck until an operator intervenes. The other nodes may
  * then be waiting for it, and issue no FINAL numbers. */
 bool sim_final_numbers_may_stall(const struct cluster *c);
