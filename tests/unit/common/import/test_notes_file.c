@@ -30,6 +30,7 @@ static const char *parse_rows(const char *name, const char *text)
     size_t len = 0;
 
     options.name = name;
+    refusal = (struct import_refusal){.table = NULL};
     if (!notes_file_init(&r, &survey, &options, (struct slice){text, strlen(text)},
                          &stored, &refusal))
         return refusal.message;
