@@ -1,7 +1,7 @@
 // The Activity page: the changes in the node's log, newest first.
 import {FRAUD_LOCK_TEXT, fraudLockRow, phoneChangeRow, phoneChangeText} from "./activity_phones.js";
 import {authorElement, eventRow} from "./activity_rows.js";
-import {ApiError, HISTORY_TIMEOUT_MS, may, request} from "./api.js";
+import {ApiError, HISTORY_TIMEOUT_MS, may, nodeZone, request} from "./api.js";
 import {downloadForSpreadsheet, spreadsheetCell, spreadsheetTimes} from "./csv.js";
 import {$, element, focusRow, formatTime, notify, onClick, plural, refresh, setText} from "./dom.js";
 import {gapTexts, warningsOf} from "./history_series.js";
@@ -165,7 +165,7 @@ function appendPage(page) {
         shown.query.since && !page.more && "To see earlier ones, choose Whole log.",
         ...page.more ? [] : gapTexts(page),
         ...warningsOf(page), page.lacksPrevious && "Previous values could not be looked up.",
-        count > 0 && "Times are in your browser's time zone.",
+        count > 0 && `Times are in the time zone ${nodeZone()}.`,
     ].filter(Boolean).join(" "));
 }
 

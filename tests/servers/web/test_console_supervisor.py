@@ -83,7 +83,7 @@ class Supervisor(SupervisorTest):
         self.click('[href="#activity"]')
         self.wait(".change", lambda texts: [text.split() for text in texts] == [
             "Corrected by -41 anna".split(), ["Closed"], "Topped up by 1 anna: paid for more".split()])
-        self.wait_text(".summary", "Times are in your browser's time zone")
+        self.wait_text(".summary", "Times are in the time zone UTC")
         self.wait_text(".summary", "The log has nothing before Mar 8, 2027")
         self.check_both_layouts("activity")
         self.window.act('[name="what"] [value="all"]', "click")
