@@ -56,6 +56,12 @@ class LostState(ServerTest):
         back_up(node, self.backups)
         self.assertEqual(alarms(node), [])
 
+    def test_the_id_that_gaps_lists_dismisses_it_too(self):
+        self.lose_state()
+        back_up(self.server, self.backups)
+        self.server.ctl("gaps", "--dismiss", self.server.ctl("gaps").stdout.split()[0])
+        self.assertEqual(alarms(self.server), [])
+
     def test_the_first_start_searches_the_default_directory(self):
         if os.geteuid() != 0:
             self.skipTest("a mount of its own needs root")
