@@ -88,6 +88,11 @@ bool column_titles_is_sum_label(struct slice cell)
     return !name_valid(cell.at, cell.len) && column_titles_has_word(cell, sum_words);
 }
 
+bool column_titles_is_any_number(struct slice cell)
+{
+    return has_word("number numbers nummer numero numéro número", cell.at, cell.len);
+}
+
 /* Each title is in lower case, and has a bar on either side. */
 static const char *const known_titles[] = {
     [TITLE_KEY] = "|key|of|schlüssel|",

@@ -26,6 +26,9 @@ enum column_title {
 /* A title is known only as a whole, apart from case and punctuation: "Manager name" is not. */
 enum column_title column_titles_classify(struct slice cell);
 
+/* Returns true for a title such as "Number", which may also stand over accounts or vouchers. */
+bool column_titles_is_any_number(struct slice cell);
+
 /* Returns true if `cell` is the title of a column of totals: it contains a known word and
  * no digit. */
 bool column_titles_is_total(struct slice cell);

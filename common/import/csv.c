@@ -116,15 +116,6 @@ static struct slice trim_cell(struct slice cell)
     return (struct slice){trimmed.at, trimmed.len};
 }
 
-static size_t line_len(struct slice text)
-{
-    size_t len = 0;
-
-    while (len < text.len && text.at[len] != '\n' && text.at[len] != '\r')
-        len++;
-    return len;
-}
-
 /* Splits the row that starts with the line row->raw, and extends row->raw to all of its
  * lines, or up to a cell that is malformed. Returns NULL on success, or an error message. */
 static const char *split_row(struct csv_row *row, const char *end, char separator)
@@ -136,7 +127,10 @@ static const char *split_row(struct csv_row *row, const char *end, char separato
 
     for (;; at += len + 1) {
         if (!measure_cell(slice_from(text, at), separator, &len)) {
-            row->raw.len = at + line_len(slice_from(text, at));
+            struct lines rest = lines_of(text.at + at, text.len - at);
+            const struct slice line = lines_read(&rest);
+
+            row->raw.len = (size_t)(line.at + line.len - text.at);
             return "a quotation mark is missing";
         }
         if ((size_t)(to - row->text) + ESCAPED_CELL_MAX >= sizeof row->text)

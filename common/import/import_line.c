@@ -61,7 +61,10 @@ static void keep_key_as_is(const struct notes_file *source, struct import_line *
     const char *prepend = source->options->prepend;
     const enum key_fate fate = key_fate_of(&l->request);
 
-    if (fate == KEY_UNCHANGED || source->columns.key_title == TITLE_PHONE ||
+    if (fate == KEY_UNCHANGED ||
+        (source->columns.key_title == TITLE_PHONE &&
+         !column_titles_is_any_number(
+             csv_cell(&source->survey->header, source->columns.key.at[0]))) ||
         notes_file_is_stored(source, l->row.of))
         return;
     if (fate == KEY_NORMALIZED || source->options->over_http)

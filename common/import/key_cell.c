@@ -125,22 +125,13 @@ struct slice key_cell_without_extension(struct slice key)
 
 /* ---- several numbers ---- */
 
-static size_t count_digits(struct slice text)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < text.len; i++)
-        count += is_digit(text.at[i]);
-    return count;
-}
-
 static const char separators[] = " /,;|";
 
 /* Returns the length of the whole number that starts `text`, if a separator and another
  * whole number follow it. Otherwise returns 0. */
 static size_t first_number_len(struct slice text, unsigned country)
 {
-    if (count_digits(text) < (size_t)2 * LOCAL_DIGITS_MIN ||
+    if (key_shape_count_digits(text) < (size_t)2 * LOCAL_DIGITS_MIN ||
         key_cell_is_whole(text, country))
         return 0;
     for (size_t at = LOCAL_DIGITS_MIN; at < min_u64(text.len, KEY_CELL_DIGITS_SIZE);
@@ -323,7 +314,7 @@ static size_t mark_len(struct slice text)
 enum key_cell_numbers key_cell_count(struct slice cell, unsigned country)
 {
     const bool is_prefix = cell.len > 0 && cell.at[cell.len - 1] == '*';
-    const size_t total = count_digits(cell);
+    const size_t total = key_shape_count_digits(cell);
     enum key_cell_numbers result = KEY_CELL_ONE;
 
     if (total + is_prefix + slice_starts_with(cell, "+") >= cell.len ||

@@ -49,7 +49,7 @@ bool label_row_is_phone(struct slice key)
            slice_span(key, SLICE_DIGITS "*#+") == key.len;
 }
 
-static bool is_placeholder(struct slice cell)
+bool label_row_is_placeholder(struct slice cell)
 {
     static const char *const words[] = {"n/a", "n.a.", "none", "null", "tbd", "–", "—"};
 
@@ -104,7 +104,7 @@ void label_row_check(const struct notes_file *r, struct notes_file_row *row)
     if (r->columns.used == 1 && row->value.len == 0)
         split_at_space(row);
     phone = label_row_phone(row->of, digits);
-    has_none = is_placeholder(row->of) || is_total(r, row);
+    has_none = label_row_is_placeholder(row->of) || is_total(r, row);
     if ((!has_none && phone.len == row->of.len) || notes_file_is_stored(r, row->of))
         return;
     row->of = (struct slice){memmove(row->key, phone.at, phone.len + 1), phone.len};

@@ -9,7 +9,9 @@
 struct slice label_row_phone(struct slice cell, char digits[KEY_CELL_DIGITS_SIZE]);
 /* Returns true for "201", "*98", and "b-201" with its site's prefix. */
 bool label_row_is_phone(struct slice key);
-/* Skips a total or a placeholder such as "n/a", reduces the phone to its digits, and splits
+/* Returns true for a cell that stands for an empty one, such as "n/a" or "-". */
+bool label_row_is_placeholder(struct slice cell);
+/* Skips a total or a placeholder, reduces the phone to its digits, and splits
  * "201 Room 201" in a file of one column. A phone with a stored label stays as it is, and so do
  * all if the option keys=as-is is given. */
 void label_row_check(const struct notes_file *r, struct notes_file_row *row);

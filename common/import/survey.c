@@ -212,7 +212,8 @@ static void count_cell(const struct survey *s, struct survey_column *column,
     column->filled++;
     column->with_digit += has_digit;
     column->paths += cell.at[0] == '/';
-    if (column->sample.count < SAMPLE_CELLS)
+    if (column->sample.count < SAMPLE_CELLS && !label_row_is_placeholder(cell) &&
+        !key_shape_is_error_value(cell))
         sample_cell(s, column, cell);
     if (has_digit && key_shape_is_number(cell)) {
         column->numbers++;
@@ -520,10 +521,8 @@ static bool has_dates(const struct survey_column *column)
 static bool may_be_title(const struct csv_row *row, size_t i,
                          const struct survey_column *column)
 {
-    size_t digits = 0;
+    const size_t digits = key_shape_count_digits(row->cell[i]);
 
-    for (size_t at = 0; at < row->cell[i].len; at++)
-        digits += is_digit(row->cell[i].at[at]);
     return digits == 0 || is_heading(row) || (digits <= 4 && column->sample.whole > 0);
 }
 

@@ -30,7 +30,7 @@ struct survey_column {
     size_t unreadable_dates;   /* counted only up to the first future date */
     bool varies;               /* the first cells differ */
     bool has_future_date;      /* or mostly dates that cannot be read */
-    /* Counts of the first cells, which are examined more closely. */
+    /* Counts of the first cells that are no placeholders, which are examined more closely. */
     struct {
         unsigned count;
         unsigned numbers; /* for labels, also x201 and the like */

@@ -48,7 +48,7 @@ static struct slice visible(struct slice text, char buffer[KEY_SHAPE_SIZE])
     return (struct slice){buffer, strlen(buffer)};
 }
 
-static size_t count_digits(struct slice text)
+size_t key_shape_count_digits(struct slice text)
 {
     size_t digits = 0;
 
@@ -85,7 +85,7 @@ bool key_shape_is_number(struct slice text)
         return true;
     text = visible(text, buffer);
     if (consists_of(text, SLICE_DIGITS "*#" PUNCTUATION))
-        return count_digits(text) > 0 && !key_shape_is_date(text);
+        return key_shape_count_digits(text) > 0 && !key_shape_is_date(text);
     /* The node knows further separators, such as Unicode dashes. */
     return text.at == buffer &&
            (phone_parse(text.at, text.len, 0, number) == PHONE_NUMBER ||
@@ -104,7 +104,7 @@ struct slice key_shape_clean(struct slice text, char buffer[KEY_SHAPE_SIZE])
 
 bool key_shape_is_phone(struct slice text)
 {
-    return count_digits(text) >= PHONE_DIGITS_MIN && key_shape_is_number(text);
+    return key_shape_count_digits(text) >= PHONE_DIGITS_MIN && key_shape_is_number(text);
 }
 
 bool key_shape_is_name(struct slice text)
@@ -190,13 +190,13 @@ static bool is_pattern(struct slice text)
     if (slice_span(text, "_^") == 1)
         return consists_of(slice_from(text, 1), symbols) &&
                slice_has_any(text, SLICE_DIGITS "X.!");
-    if (count_digits(number) < 2 || !consists_of(rest, symbols))
+    if (key_shape_count_digits(number) < 2 || !consists_of(rest, symbols))
         return false;
     if (slice_has_any(rest, "?%[\\") || memmem(text.at, text.len, ".*", 2) != NULL ||
         (rest.len == 0 && text.len > 2 && memcmp(text.at + text.len - 2, "..", 2) == 0))
         return true;
     /* Codes such as 12XX and 21*5 are keys, unless they start like a phone number. */
-    if (slice_span(text, "0+(") == 0 && count_digits(number) < 4)
+    if (slice_span(text, "0+(") == 0 && key_shape_count_digits(number) < 4)
         return false;
     return rest.len > 0 && (consists_of(rest, "XxNZ -*") || rest.at[0] == '*') &&
            !slice_equals(rest, "*") && !slice_has_any(rest, "#");
@@ -206,10 +206,10 @@ static bool is_pattern(struct slice text)
  * a phone number such as 555-555, span a whole block: 200-299. */
 static bool are_bounds(struct slice from, struct slice to)
 {
-    const size_t digits = count_digits(from);
+    const size_t digits = key_shape_count_digits(from);
 
-    if (digits < 3 || digits != count_digits(to) || !key_shape_is_number(from) ||
-        !key_shape_is_number(to))
+    if (digits < 3 || digits != key_shape_count_digits(to) ||
+        !key_shape_is_number(from) || !key_shape_is_number(to))
         return false;
     if (digits >= 6)
         return memcmp(from.at, to.at, 3) == 0;
@@ -243,7 +243,7 @@ static bool has_text_after_number(struct slice text)
     if (!key_shape_is_phone(number))
         return false;
     if (number.len == text.len)
-        return count_digits(text) >= PHONE_SIZE + 2 && first.len < text.len &&
+        return key_shape_count_digits(text) >= PHONE_SIZE + 2 && first.len < text.len &&
                key_shape_is_phone(first);
     return text.at[number.len - 1] == ' '
                ? !slice_equals(slice_from(text, number.len), "*") &&
@@ -340,8 +340,9 @@ static bool is_incomplete(struct slice text, const char *number, unsigned countr
 {
     char national[PHONE_SPELLING_SIZE];
 
-    return country != 0 && strlen(number) <= 10 && count_digits(text) == strlen(number) &&
-           !slice_has_any(text, "+") && !phone_national(number, country, national);
+    return country != 0 && strlen(number) <= 10 &&
+           key_shape_count_digits(text) == strlen(number) && !slice_has_any(text, "+") &&
+           !phone_national(number, country, national);
 }
 
 /* `number` is the canonical form of `text`. */
@@ -368,7 +369,7 @@ static enum key_shape shape_of_prefix(struct slice text, unsigned country)
 
 enum key_shape key_shape_of(struct slice text, unsigned country)
 {
-    const size_t digits = count_digits(text);
+    const size_t digits = key_shape_count_digits(text);
     char number[PHONE_SIZE];
 
     if (text.len > 0 && text.at[text.len - 1] == '*' &&
@@ -421,7 +422,7 @@ bool key_shape_is_split(struct slice head, struct slice tail, unsigned country)
     if (head.len == 0 || head.len > HEAD_MAX || tail.len == 0 || tail.len > PHONE_SIZE ||
         tail.at[0] < '1' || tail.at[0] > '9' || !key_shape_is_number(head))
         return false;
-    digits = count_digits(tail);
+    digits = key_shape_count_digits(tail);
     if (head.at[0] == '0' ? digits < 5 || digits >= WHOLE_DIGITS_MIN
                           : digits < PHONE_DIGITS_MIN)
         return false;

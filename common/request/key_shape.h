@@ -33,6 +33,7 @@ bool key_shape_is_split(struct slice head, struct slice tail, unsigned country);
  * whole number. Returns `text`, or a NUL-terminated string in `buffer`. */
 struct slice key_shape_clean(struct slice text, char buffer[KEY_SHAPE_SIZE]);
 
+size_t key_shape_count_digits(struct slice text);
 /* Returns true for what can be dialed: "201", "*98", "+49 (30) 555-0101", "0900*". */
 bool key_shape_is_number(struct slice text);
 /* Returns true for a number that is too long for an extension. */

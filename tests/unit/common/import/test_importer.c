@@ -256,15 +256,24 @@ Test(importer, whole_numbers_compete_with_a_title_for_the_keys)
     static const char book[] = "Name,Home,Mobile\nAnna,2125550101,2125550102\n";
 
     expect(book, "?key-column");
+    expect("Name,Home,Mobile\nA,n/a,2125550101\nB,-,2125550102\nC,#N/A,2125550103\n"
+           "D,2125550104,2125550105\n",
+           "?key-column");
+    expect("Name,Home,Mobile\nA,n/a,2125550101\n", "12125550101=A");
     options.extra_keys = "2";
     expect(book, "12125550102=Anna 12125550101=Anna");
+    expect(
+        "Name,Mobile,Home\nA,2125550101,n/a\nB,2125550102,-\nC,none,2125550103\nD,-,-\n",
+        "12125550101=A 12125550102=B 12125550103=C !no_key");
 }
 
 Test(importer, keys_as_is_keep_their_digits_or_cause_a_question)
 {
     options.keys = "as-is";
     expect("7300412986,b\n", "7300412986=b");
+    expect("Number,Name\n7300412986,b\n", "7300412986=b");
     expect("Phone,Name\n5100200300,a\n", "15100200300=a");
+    expect("Phone number,Name\n7300412986,b\n", "17300412986=b");
     /* These digits are also a number in Peru, so a call from +15100200300 would not find them. */
     expect("5100200300,a\n7300412986,b\n", "?prepend");
     options.prepend = "none";
@@ -283,6 +292,10 @@ Test(importer, titles_and_totals_do_not_silently_become_notes)
     options.keys = "as-is";
     expect("konto,umsatz_2026\n4711,a\n", "4711=a");
     expect("A-7,new\nB-8,new\nTotal,2\n", "A-7=new B-8=new !total");
+    expect("A-7,1\nSubtotal,1\nB-8,1\nSubtotal,1\nC-9,1\nTotal,3\n",
+           "A-7=1 B-8=1 C-9=1 !total");
+    expect("A-7,1\nB-8,1\nGrand Total,2\nC-9,1\n", "A-7=1 B-8=1 C-9=1 !total");
+    expect("Acme,a\nTotal Quality,b\nZeta,c\n", "Acme=a Total Quality=b Zeta=c");
     expect("Code,Status\n", "?");
     expect("Gutschein,Stand\n", "Gutschein=Stand !titles");
 }
