@@ -348,7 +348,8 @@ class Supervisor(SupervisorTest):
         self.window.press("4" + TAB + HOSTILE + ENTER)
         self.wait_text("#correction .error", "retry, which cannot apply it twice")
         self.assertEqual(self.dial("tickets")["TALLY_NUMBER"], "5")
-        self.window.press("x" + ENTER)  # The fields are locked.
+        self.window.press("x")  # The fields are locked.
+        self.window.press(ENTER)
         self.wait_text("#notice", "tickets is now 5")
         self.assertEqual(self.dial("tickets", "tag=@SUM(A1)")["TALLY_NUMBER"], "6")
 
