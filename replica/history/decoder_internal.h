@@ -14,10 +14,6 @@ void decoder_emit(struct decoder *d, const struct event *event);
 /* Each completes *event, which has the op's block, id, name and key, and emits any events. */
 void counter_events_decode(struct decoder *d, const struct op *op, struct event *event);
 void quota_events_decode(struct decoder *d, const struct op *op, struct event *event);
-/* Completes *event as the count that the op puts, apart from its text. */
-struct quota_value;
-void quota_events_set_count(const struct decoder *d, const struct op *op,
-                            const struct quota_value *value, struct event *event);
 /* Emits the block's withdrawals. It must follow the ops of every block. */
 void quota_events_end_block(struct decoder *d);
 

@@ -2,7 +2,7 @@
 
 #include "common/request/call_report.h"
 #include "replica/engine/core/parts.h"
-#include "replica/engine/core/quotas/quotas.h"
+#include "replica/engine/core/quota_hooks.h"
 #include "replica/engine/core/request_key.h"
 
 static_assert((int)CALL_REPORT_COUNTS_MAX <= (int)FINAL_IDS_MAX,
@@ -24,7 +24,7 @@ bool core_report_fits(const struct core *core, const struct msg_request *report,
                      &ops))
             return false;
     }
-    return entries_fit(core, ops + counters, space) &&
+    return quotas_ops_fit(core, ops + counters, space) &&
            (counters == 0 ||
             (core->gathered_shared + counters <= FINAL_IDS_MAX &&
              core->unwritten + core->fresh.count + counts <= CORE_UNWRITTEN_MAX));

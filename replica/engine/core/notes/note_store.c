@@ -22,103 +22,14 @@ enum {
     COLLECT_WAIT_MAX_MS = 60 * 1000,
 };
 
-/* ---- entries ---- */
-
 static struct ordered_map *state_of(const struct core *core)
 {
     return core_component_state(core, COMPONENT_NOTES);
 }
 
-struct note_index *note_index_of(const struct core *core)
-{
-    return ordered_map_index(state_of(core));
-}
-
-struct entries_cursor note_durable(const struct core *core, const struct note_key *key)
-{
-    return entries_of(state_of(core), key->bytes, key->len);
-}
-
-struct entries_cursor note_latest(const struct core *core, const struct note_key *key)
-{
-    return entries_latest(core, COMPONENT_NOTES, key->bytes, key->len);
-}
-
-bool note_is_staged(const struct core *core, const struct note_key *key)
-{
-    return ordered_map_get(core_staged(core, COMPONENT_NOTES), key->bytes, key->len)
-               .bytes != NULL;
-}
-
-bool note_winner(struct entries_cursor entries, struct entry *winner)
-{
-    return entries_next(&entries, winner);
-}
-
-bool note_find(struct entries_cursor entries, const struct id *id, struct entry *found)
-{
-    while (entries_next(&entries, found))
-        if (id_equal(&found->id, id))
-            return true;
-    return false;
-}
-
-static bool has_expired(const struct entry *entry, uint64_t now_ms)
-{
-    return entry->ends_ms != 0 && entry->ends_ms <= now_ms;
-}
-
-static struct msg_text value_at(struct entries_cursor entries, uint64_t now_ms)
-{
-    struct entry e;
-
-    return note_winner(entries, &e) && !has_expired(&e, now_ms)
-               ? (struct msg_text){e.text, e.text_len}
-               : (struct msg_text){.len = 0};
-}
-
-struct msg_text note_value(const struct core *core, struct entries_cursor entries)
-{
-    return value_at(entries, core_wall(core));
-}
-
-void note_put(struct core *core, const struct note_key *key, const struct entry *entry)
-{
-    const struct op op =
-        entries_put_op(COMPONENT_NOTES, entry->kind, key->bytes, key->len, entry);
-
-    entries_write(core, &op);
-}
-
-void note_drop(struct core *core, const struct note_key *key, const struct entry *entry)
-{
-    const struct op op = entries_drop_op(COMPONENT_NOTES, key->bytes, key->len, entry);
-
-    entries_write(core, &op);
-}
-
 /* ---- keys ---- */
 
 enum key_kind { KEY_NOTE, KEY_LOCKS, KEY_RECEIPT };
-
-struct note_key note_lock_key(const struct note_key *key)
-{
-    struct note_key locks = *key;
-
-    if (memchr(key->bytes, '\0', key->len) == NULL)
-        locks.bytes[locks.len++] = '\0';
-    locks.bytes[locks.len++] = '\0';
-    return locks;
-}
-
-struct note_key note_receipt_key(const struct note_key *key, const struct id *id)
-{
-    struct note_key receipt = note_lock_key(key);
-
-    memcpy(receipt.bytes + receipt.len, id->byte, ID_BYTES);
-    receipt.len += ID_BYTES;
-    return receipt;
-}
 
 static enum key_kind kind_of(const char *key, size_t len)
 {
@@ -194,34 +105,6 @@ static uint64_t drop_time(const struct entry *entry)
     return min_u64(entry->ends_ms != 0 ? after(entry->ends_ms, GRACE_MS) : UINT64_MAX,
                    entry->text_len == 0 ? after(entry->requested_ms, GRACE_MS)
                                         : UINT64_MAX);
-}
-
-/* The name in a key ends with a zero byte. */
-static bool has_erased_name(const struct core *core, const char *key, size_t len)
-{
-    const char *name = note_index_of(core)->erased_name;
-
-    return name != NULL && len > strlen(name) && memcmp(key, name, strlen(name) + 1) == 0;
-}
-
-static bool is_erased(const struct core *core, const char *key, size_t len,
-                      const struct entry *winner)
-{
-    return winner->requested_ms < note_index_of(core)->erased_ms &&
-           winner->text_len > 0 && has_erased_name(core, key, len);
-}
-
-void note_store_erase(struct core *core, const char *name)
-{
-    struct ordered_map_cursor at = {.key = name, .key_len = (uint8_t)strlen(name)};
-    struct entry winner;
-
-    note_index_of(core)->erased_name = name;
-    while (ordered_map_next(state_of(core), at.key, at.key_len, &at) &&
-           has_erased_name(core, at.key, at.key_len))
-        if (note_winner(entries_in(at.value), &winner) &&
-            is_erased(core, at.key, at.key_len, &winner))
-            ordered_map_schedule(state_of(core), at.key, at.key_len, 0, false);
 }
 
 /* The examination of one key. */
@@ -307,7 +190,7 @@ static void drop_obsolete(struct visit *v)
 
     if (!entries_next(&c, &winner))
         return;
-    if (winner.ends_ms != 0 && !has_expired(&winner, v->now_ms))
+    if (winner.ends_ms != 0 && !note_has_expired(&winner, v->now_ms))
         is_due(v, winner.ends_ms);
     if (withdraw_legacy_claim(v))
         return;
@@ -321,8 +204,9 @@ static void drop_obsolete(struct visit *v)
         if (is_due(v, after(loser.requested_ms, OUTRANKED_MS)) && stable &&
             may_drop(v, &loser))
             note_drop(v->core, &v->key, &loser);
-    drop_ms = is_erased(v->core, v->key.bytes, v->key.len, &winner) ? v->now_ms
-                                                                    : drop_time(&winner);
+    drop_ms = note_is_erased(v->core, v->key.bytes, v->key.len, &winner)
+                  ? v->now_ms
+                  : drop_time(&winner);
     if (winner.text_len > 0 && label_notes_is_erased(v->core, &v->key)) {
         drop_ms = v->now_ms;
         stable = stable && label_notes_is_oldest(v->core, &v->key);
@@ -360,7 +244,7 @@ static void visit(struct core *core, const struct ordered_map_cursor *at, size_t
     if (!note_is_staged(core, &v.key))
         collect_key(&v);
     ordered_map_schedule(state_of(core), v.key.bytes, v.key.len, v.next_ms,
-                         value_at(note_durable(core, &v.key), v.now_ms).len == 0);
+                         note_value_at(note_durable(core, &v.key), v.now_ms).len == 0);
 }
 
 void note_collect(struct core *core, size_t space)

@@ -28,6 +28,12 @@ extern const struct store note_store;
 /* Lets garbage collection drop the notes of this name that have a key and were stored before erased_ms.
  * Call it when that time changes. The name must be a constant, and the same in every call. */
 void note_store_erase(struct core *core, const char *name);
+/* Returns true if that erasure covers the key, whose winning entry is `winner`. */
+bool note_is_erased(const struct core *core, const char *key, size_t len,
+                    const struct entry *winner);
+bool note_has_expired(const struct entry *entry, uint64_t now_ms);
+/* Like note_value(), at the given time. */
+struct msg_text note_value_at(struct entries_cursor entries, uint64_t now_ms);
 
 struct note_index *note_index_of(const struct core *core);
 /* Return the key's durable entries, or its entries after the pending block. */

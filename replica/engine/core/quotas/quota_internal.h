@@ -169,7 +169,7 @@ unsigned quota_receipt_ops(const struct core *core, const struct quota_receipt *
 void quota_receipt_put(struct core *core, const struct quota_receipt *receipt,
                        uint64_t rank, const struct quota_value *count);
 
-/* ---- quota_compaction.c ---- */
+/* ---- quota_ops.c ---- */
 
 /* Adds an op to the pending block that puts `value` under `key`. *entry supplies the rank
  * and the expiry time. `reason` may be NULL. */
@@ -179,6 +179,9 @@ void quota_put(struct core *core, const struct quota_key *key, struct entry entr
 unsigned quota_drop_ops(const struct core *core, const struct quota_record *record);
 /* Adds ops to the pending block that drop all entries of the record. */
 void quota_drop(struct core *core, const struct quota_record *record);
+
+/* ---- quota_compaction.c ---- */
+
 bool quota_receipt_has_expired(const struct core *core,
                                const struct quota_record *receipt, uint64_t wall_ms);
 

@@ -40,11 +40,6 @@ uint64_t quotas_due(const struct core *core);
 bool quotas_next(const struct core *core, const char *key, uint8_t key_len,
                  struct listed_key *item);
 
-/* Returns false if a report's count must wait for the next block. Otherwise adds to *ops the most ops
- * that it can write. */
-bool quotas_can_join_block(const struct core *core, const struct msg_request *count,
-                           size_t *ops);
-
 /* ---- statistics ---- */
 
 /* Writes the statistics of up to `size` names that have, or have not, refused a request
