@@ -67,6 +67,9 @@ void call_corrections_free(struct call_corrections *set);
 /* Returns true if counts under other keys than the filter's may affect those under its keys. */
 bool call_corrections_need_all_keys(const struct call_corrections *set);
 
+/* Call this for all events of a block before any is delivered. A correction that was made before its
+ * call's report then finds the report's other meters, even if the report has a slightly different time. */
+void call_corrections_preview(struct call_corrections *set, const struct event *event);
 /* Passes an event on to `fn`, corrected if it is a count. Estimates must come after all reports.
  * Both functions return false if `fn` has. */
 bool call_corrections_deliver(struct call_corrections *set, const struct event *event,

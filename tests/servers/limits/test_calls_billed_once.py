@@ -31,6 +31,17 @@ class Estimates(CorrectionTest):
         correct(self.pbx, f"{key} --undo")
         self.assertEqual(billed(self.pbx), [("201", 1, None), ("201", 3, "added")])
 
+    def test_a_move_of_an_estimate_refunds_a_report_whose_time_differs_from_the_leases(self):
+        self.pay(30)
+        self.crash()
+        key = self.key()
+        correct(self.pbx, f"{key} --to 202")
+        self.report("c1", 400, "prepaid", ago=HOUR - 400 - 20)
+        self.assertIn(f"tallyctl call {key}", self.pbx.ctl("bill").stderr)
+        settle(self.pbx, correct(self.pbx, key))
+        self.assertEqual((billed(self.pbx), self.credit()), ([("202", 7, "moved")], 30))
+        self.assertEqual([row["amount"] for row in calls(self.pbx, "statement prepaid")], [0])
+
     def test_an_added_call_beats_such_an_estimate_that_arrives_later(self):
         correct(self.pbx, self.addition(20, 45))
         self.crash()
