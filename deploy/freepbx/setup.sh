@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs Tally's module in the FreePBX of this machine, and connects it to the node. Run it as root. It is safe to run
-# again, and never runs Apply Config. The first run also enables the node's nightly backup.
+# again, and never runs Apply Config.
 #
 #   setup.sh [--no-console | --console] [COUNTRY]
 #       COUNTRY         your calling code, such as 49; needed unless tally.conf has one
