@@ -84,10 +84,12 @@ struct api_response api_problem(const struct api_request *request, unsigned code
         return response;
     }
     return with_json(response,
-                     json_pack("{s:s, s:s, s:i, s:s, s:s, s:O*, s:O*, s:O*}", "type",
-                               type, "title", MHD_get_reason_phrase_for(code), "status",
-                               (int)code, "detail", error, "tally_status", status,
-                               "value", json_object_get(more, "value"), "written",
+                     json_pack("{s:s, s:s, s:i, s:s, s:s, s:O*, s:O*, s:O*, s:O*, s:O*}",
+                               "type", type, "title", MHD_get_reason_phrase_for(code),
+                               "status", (int)code, "detail", error, "tally_status",
+                               status, "cause", json_object_get(more, "cause"), "remedy",
+                               json_object_get(more, "remedy"), "value",
+                               json_object_get(more, "value"), "written",
                                json_object_get(more, "written"), "results",
                                json_object_get(more, "results")));
 }

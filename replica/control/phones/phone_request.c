@@ -255,6 +255,17 @@ json_t *phone_request_conflict(const char *type, const char *message)
                      type, "error", message);
 }
 
+json_t *phone_request_obstacle(const char *type, const char *refused, const char *cause,
+                               const char *remedy, const char *option)
+{
+    return json_pack("{s:s, s:s, s:o, s:s, s:s}", "status", status_name(STATUS_DENIED),
+                     "type", type, "error",
+                     json_sprintf("%s: %s. %s%s%s", refused, cause, remedy,
+                                  option != NULL ? ", or add " : "",
+                                  option != NULL ? option : ""),
+                     "cause", cause, "remedy", remedy);
+}
+
 json_t *phone_request_unknown(const struct phone_request *r)
 {
     char key[OF_MAX_BYTES + 1], phone[KEY_ESCAPED_SIZE], meant[KEY_ESCAPED_SIZE] = "";

@@ -65,6 +65,10 @@ json_t *phone_request_done(const struct phone_request *r, const char *warning_ty
 void phone_request_add_warning(json_t *response, const char *type, const char *message);
 /* Returns an error with the status DENIED. */
 json_t *phone_request_conflict(const char *type, const char *message);
+/* Returns a conflict whose cause and remedy are also members, for clients that word their own
+ * message. `refused` is such as "not removed". `option` overrides the refusal, and may be NULL. */
+json_t *phone_request_obstacle(const char *type, const char *refused, const char *cause,
+                               const char *remedy, const char *option);
 /* Returns the error for a phone that the node does not know, with a suggestion. */
 json_t *phone_request_unknown(const struct phone_request *r);
 /* Reads an integer or a string of one, which is how HTTP clients' options arrive. */

@@ -46,13 +46,15 @@ bool stay_peers_are_absent(const struct phone_request *r, const struct stay_quot
 static json_t *refuse(const struct phone_request *r, const char *refused,
                       const char *node)
 {
-    return json_pack(
-        "{s:s, s:s, s:o}", "status", status_name(STATUS_DENIED), "type",
-        "node_unreachable", "error",
-        json_sprintf(
-            "%s: the node %s is unreachable, and may have calls or payments of this phone. They would be missing from this bill, and change the next stay's totals. Wait until it returns, or add %s",
-            refused, node,
-            r->view->token != NULL ? "ignore_unreachable=true" : "--ignore-unreachable"));
+    char cause[512];
+
+    snprintf(
+        cause, sizeof cause,
+        "the node %s is unreachable, and may have calls or payments of this phone. They would be missing from this bill, and change the next stay's totals",
+        node);
+    return phone_request_obstacle(
+        "node_unreachable", refused, cause, "Wait until it returns",
+        r->view->token != NULL ? "ignore_unreachable=true" : "--ignore-unreachable");
 }
 
 json_t *stay_peers_write(const struct phone_request *r, const struct stay_quota *billed,

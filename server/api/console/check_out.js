@@ -55,8 +55,8 @@ const callWarning = ({calls, phone}) => calls === 0 ? "" : element(
     `The phone ${phone.calls.length > 0 ? "has" : "may have"} ${plural(calls, "call")} in progress, which the ` +
     "amounts below do not include. A call is charged when it ends, so wait until then, or it is not collected.");
 
-/** Returns the cause of the node's refusal, without the option for programs. @param {Error} error */
-export const refusalText = ({message}) => sentence(message.replace(/^[^:]*: |, or add \S+$/g, ""));
+/** Returns the cause and the remedy of the node's refusal. @param {any} error An ApiError. */
+export const refusalText = ({message, problem: {cause, remedy}}) => cause ? sentence(`${cause}. ${remedy}`) : message;
 
 /** @param {Preview} preview */
 function warningsOf(preview) {

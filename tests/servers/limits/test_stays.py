@@ -73,7 +73,10 @@ class Stays(FrontDesk):
 
     def test_a_call_in_progress_stops_a_check_out_unless_it_is_forced(self):
         GuardedCall(self.server, "minutes,of=201,per=month", "max=").allowed()
-        self.assertEqual(self.check_out("201", code=409)["type"], "call_in_progress")
+        refusal = self.check_out("201", code=409)
+        self.assertEqual((refusal["type"], refusal["remedy"]), ("call_in_progress", "Wait until it ends"))
+        self.assertEqual(refusal["detail"],
+                         f"not checked out: {refusal['cause']}. Wait until it ends, or add force=true")
         self.assertIn("--force", self.server.ctl("check-out", "201", check=False).stderr)
         self.server.ctl("check-out", "201", "--force")
         self.assertIn("a call is in progress", self.server.ctl("check-out", "201").stderr)
