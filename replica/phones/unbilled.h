@@ -9,7 +9,7 @@
 #define UNBILLED_WHAT \
     "calls are not billed, although a price is set, because TALLY_MONTHLY_MINUTES"
 #define UNBILLED_REMEDY \
-    "set TALLY_MONTHLY_MINUTES=unlimited, or on FreePBX Minutes a Month, and reload the dialplan"
+    "set TALLY_MONTHLY_MINUTES=unlimited, or on FreePBX turn on Billing, and reload the dialplan"
 #define UNBILLED_MESSAGE                                                                                        \
     "Calls are not billed, although a price is set, because TALLY_MONTHLY_MINUTES was empty at the last call. " \
     "Set it to unlimited in Asterisk, and reload the dialplan."

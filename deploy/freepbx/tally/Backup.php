@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace FreePBX\modules\Tally;
 
-/** Saves the module's settings. Credit, locks, allowances and bills are in the node, which has its own backup. */
+/** Saves the module's settings, and copies of manual locks and allowances. The node has its own backup. */
 class Backup extends \FreePBX\modules\Backup\BackupBase
 {
     /**

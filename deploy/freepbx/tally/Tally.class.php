@@ -17,6 +17,8 @@ class Tally extends \FreePBX_Helpers implements \BMO
     private ?Tally\Pbx $pbx = null;
     private ?Tally\BulkHandler $bulk = null;
     private ?Tally\MainPage $mainPage = null;
+    /** @var array<string, true> The extensions that this request has deleted. */
+    private array $deleted = [];
 
     public function __construct(?object $freepbx = null)
     {
@@ -93,6 +95,7 @@ class Tally extends \FreePBX_Helpers implements \BMO
         $this->pbx()->attempt('report an outage', fn () => (new Tally\OutageMail($this->pbx()))->check());
         $this->pbx()->attempt('update the dashboard', fn () => (new Tally\Dashboard($this->pbx()))->refresh());
         $this->pbx()->attempt('check the backups', fn () => (new Tally\Dashboard($this->pbx()))->checkBackups());
+        $this->pbx()->writeRestoredPhones();
         $this->pbx()->attempt('remove phones', fn () => (new Tally\Removals($this->pbx()))->run());
         $this->pbx()->attempt('write the labels', fn () => (new Tally\Labels($this->pbx()))->write());
     }
@@ -134,15 +137,31 @@ class Tally extends \FreePBX_Helpers implements \BMO
         }
     }
 
-    /** FreePBX saves an extension by deleting and adding it. */
+    /**
+     * FreePBX saves an extension by deleting and adding it. Its GraphQL mutation updateExtension does so without
+     * `$isEdit`, so a deletion counts only if the same request does not add the number again.
+     */
     public function onDeleteUser(?string $extension, ?bool $isEdit = false): void
     {
         if (!$isEdit) {
-            $this->pbx()->attempt('forget the extension', fn () => $this->pbx()->settings->forget("$extension"));
-            $this->pbx()->attempt('schedule its removal', fn () => (new Tally\Removals($this->pbx()))
-                ->recordDeletion("$extension"));
-            $this->pbx()->attempt('record the deletion', fn () => (new Tally\Leftovers($this->pbx()))
-                ->recordDeletion($this->pbx()->phone("$extension")));
+            $this->deleted["$extension"] = true;
+            register_shutdown_function(fn () => $this->recordDeletion("$extension"));
+        }
+    }
+
+    public function onAddUser(?string $extension): void
+    {
+        unset($this->deleted["$extension"]);
+    }
+
+    private function recordDeletion(string $extension): void
+    {
+        if (isset($this->deleted[$extension])) {
+            $pbx = $this->pbx();
+            $pbx->attempt('forget the extension', fn () => $pbx->settings->forget($extension));
+            $pbx->attempt('schedule its removal', fn () => (new Tally\Removals($pbx))->recordDeletion($extension));
+            $pbx->attempt('record the deletion', fn () => (new Tally\Leftovers($pbx))
+                ->recordDeletion($pbx->phone($extension)));
         }
     }
 

@@ -22,6 +22,7 @@
   <hooks>
     <core class="Core" namespace="FreePBX\modules">
       <method callingMethod="delUser" class="Tally" namespace="FreePBX\modules">onDeleteUser</method>
+      <method callingMethod="addUser" class="Tally" namespace="FreePBX\modules">onAddUser</method>
     </core>
     <framework class="Reload" namespace="FreePBX">
       <method callingMethod="postReload" class="Tally" namespace="FreePBX\modules">updateDashboard</method>

@@ -6,6 +6,7 @@ import {PREPAID_QUOTA} from "./quota_totals.js";
 const PROXY_PATH = "/modules/tally/console/index.php/";
 const REUSE_MS = 10000;
 const isProxied = location.pathname.endsWith(PROXY_PATH);
+const isFromMenu = sessionStorage.getItem("from-menu") !== null;
 
 /** @typedef {{user?: string, prepaid: string[], site?: string}} Facts The last two are in lower case. */
 /** @type {Promise<Facts>} */
@@ -60,9 +61,21 @@ export async function verdictCorrector(signal = new AbortController().signal) {
     return match => lackCredit.has(match.phone.toLowerCase()) ? withoutCredit(match) : match;
 }
 
+/**
+ * Fetches a new token through FreePBX's menu item, which may ask for a login. Returns false without the proxy, or if
+ * the tab has just come from there, which would repeat forever.
+ */
+export function signInAtFreepbx() {
+    if (!isProxied || isFromMenu)
+        return false;
+    location.replace(location.pathname.replace(PROXY_PATH, "/config.php?display=tallyconsole") + location.hash);
+    return true;
+}
+
 export function adaptToProxy() {
     if (!isProxied)
         return;
+    sessionStorage.removeItem("from-menu");
     $("header").classList.add("proxied");
     // The user has no token to sign in with.
     $("#sign-out").textContent = "Back to FreePBX";

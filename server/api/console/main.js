@@ -4,7 +4,7 @@ import {nodeTimeMs, problemType, request, session} from "./api.js";
 import {loadBill} from "./bill.js";
 import {loadCounters} from "./counters.js";
 import {$, formatTime, onSubmit, refresh, setText, showError, urlOptions, warn, withdrawUndo} from "./dom.js";
-import {adaptToProxy, freepbxFacts} from "./freepbx.js";
+import {adaptToProxy, freepbxFacts, signInAtFreepbx} from "./freepbx.js";
 import {loadHistory} from "./history.js";
 import {takeImportProgress} from "./import_undo.js";
 import {loadNotes, loadSwitches} from "./notes.js";
@@ -197,7 +197,7 @@ session.onRejected = forgetToken;
 
 const saved = sessionStorage.getItem("token"), interrupted = takeImportProgress();
 /** @param {string} reason */
-const showSignedOut = reason => showSignIn(`${reason} ${interrupted}`.trim());
+const showSignedOut = reason => signInAtFreepbx() || showSignIn(`${reason} ${interrupted}`.trim());
 
 warn(interrupted);
 if (saved)

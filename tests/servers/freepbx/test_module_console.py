@@ -22,6 +22,55 @@ class ProxiedConsole(ConsoleTest):
         self.wait_text("body", "FreePBX's dashboard")
         self.assertEqual(labels, ["Back to FreePBX"])
 
+    def test_a_link_opens_in_a_tab_without_a_token_and_leads_to_the_login_after_a_logout(self):
+        node = self.node(scripts="", workers=1).start()
+        node.ctl("phone", "101", "--label", "Lobby")
+        admin = f"http://127.0.0.1:{Machine(self, node).install().port}/admin"
+        link = f"{admin}/modules/tally/console/index.php/#phone?of=101"
+        self.addCleanup(self.leave)
+        # The first visit has no token, and the second has that of another user.
+        for user in "anna", "ben":
+            self.window.open(f"{admin}/config.php?display=login&user={user}&sections=tallyconsole&idle=0")
+            self.window.run(f"location.assign('{link}')")
+            eventually(lambda: self.shows("Lobby") and self.shows(f"{user} at "), 20, "the phone's page is open")
+        self.window.open(f"{admin}/config.php?display=logout")
+        self.window.run(f"location.assign('{link}')")
+        eventually(lambda: self.shows("FreePBX's login"), 20, "the login is open")
+
+    def shows(self, text):
+        return text in "".join(self.texts("body"))
+
+    def test_the_forms_ask_about_a_changed_name_and_reset_to_the_stored_rules(self):
+        node = self.node(scripts="", workers=1).start()
+        node.ctl("phone", "101", "--label", "Room 101", "--minutes", "40")
+        node.ctl("lock", "101")
+        freepbx = f"http://127.0.0.1:{Machine(self, node).install().port}/admin/config.php"
+        self.addCleanup(self.leave)
+        self.window.open(f"{freepbx}?display=login&user=anna&sections=tallyconsole&idle=0")
+        self.window.open(f"{freepbx}?display=extensions&extdisplay=101")
+
+        def enter(field, value, *expected):
+            """Waits for whether the question shows, whether the form is valid, the minutes and the lock."""
+            self.window.run(f"const field = document.forms[0].elements.{field}; field.value = '{value}';"
+                            "field.dispatchEvent(new Event('input', {bubbles: true}))")
+            eventually(lambda: list(expected) == self.window.run(
+                "const form = document.forms[0]; return [form.tally_person.offsetParent !== null,"
+                "form.checkValidity(), form.tally_minutes.value, form.tally_locked.value]"), 10, f"{field}={value}")
+        enter("name", "Ben", True, False, "40", "yes")
+        enter("tally_person", "new", True, True, "", "no")
+        enter("tally_minutes", "5", True, True, "5", "no")
+        enter("name", "Room 101", False, True, "40", "yes")
+
+        self.window.open(f"{freepbx}?display=tally")
+        self.window.run("const form = document.forms['tally-rules']; form.MONTHLY_CALLS.value = '1,000'; form.submit()")
+        eventually(lambda: self.shows("Nothing was saved"), 20, "the form is refused")
+        self.window.resize(*PHONE, False)
+        self.assertTrue(self.window.run("const button = document.querySelector('#tally-test-mail');"
+                                        "return button.scrollWidth <= button.clientWidth"))
+        self.window.run("document.forms['tally-rules'].reset()")
+        eventually(lambda: self.shows("Outbound rules") and not self.shows("Nothing was saved"), 20, "it is reset")
+        self.assertEqual(self.window.run("return document.forms['tally-rules'].MONTHLY_CALLS.value"), "")
+
     def test_it_knows_the_user_and_the_prepaid_phones_and_reports_work(self):
         node = self.node(scripts="", workers=1).start()
         machine = Machine(self, node).install()

@@ -1,5 +1,7 @@
 """The FreePBX module's notifications about missing rules and failed tasks."""
 
+from pathlib import Path
+
 from support.freepbx.module_test import ModuleTest
 from support.phones import lock
 
@@ -15,15 +17,15 @@ class Dashboard(ModuleTest):
     def test_it_says_beside_a_lock_that_no_rule_enforces_it(self):
         self.assertRegex(self.findings(), "^add_warning No rule or lock is in force until you submit")
         lock(self.server, "101")
-        self.assertRegex(self.findings(), "^add_error Locked for toll fraud: 101.*\nNo rule or lock is in force")
+        self.assertRegex(self.findings(), "^add_error No rule or lock is in force")
         self.rules(fraud_max="10", fraud_routes=["3"])
         self.assertIn("lock is in force, because no rule is. Click Apply Config.", self.findings())
         self.machine.apply_config()
         self.assertNotIn("is in force", self.machine.state["notices"]["doctor"])
-        self.rules(fraud_max="")
+        self.rules(fraud_max="", fraud_routes=[])
         self.machine.apply_config()
         self.assertNotIn("is in force", self.findings())
-        self.rules(fraud_max="", MONTHLY_MINUTES="")
+        self.rules(billing="no")
         self.machine.apply_config()
         self.assertIn("lock is in force, because no rule is. Set a fraud cap", self.findings())
         self.server.ctl("unlock", "101")
@@ -32,7 +34,20 @@ class Dashboard(ModuleTest):
     def test_a_manual_setup_counts_as_rules(self):
         self.machine.write(globals_custom="TALLY_FRAUD_CAP=10,for=1h\n")
         lock(self.server, "101")
-        self.assertRegex(self.findings(), "^add_warning Locked for toll fraud: 101.*$")
+        self.assertNotIn("is in force", self.findings())
+        self.assertEqual(len(self.notices("lock")), 1)
+
+    def test_it_names_a_night_switch_whose_number_was_deleted(self):
+        self.browser.add_destination("night", "102", name="Nights")
+        self.assertNotIn("Night Switch", self.findings())
+        self.machine.change(users=[])
+        self.assertIn("Night Switch &quot;Nights&quot; ends calls at night, because 102 does not", self.findings())
+
+    def test_it_gives_the_line_for_a_missing_allow_user(self):
+        self.assertNotIn("allow-user", self.findings())
+        conf = Path(self.server.conf)
+        conf.write_text(conf.read_text(encoding="utf-8").replace("allow-user = any", ""), encoding="utf-8")
+        self.assertIn("Add the line allow-user = asterisk to [fastagi]", self.findings())
 
     def test_the_notification_of_a_task_disappears_only_when_that_task_succeeds(self):
         for task in "read", "write":

@@ -6,7 +6,7 @@ import re
 import signal
 import time
 
-from support.freepbx.machine import DISABLED, STATE, Browser
+from support.freepbx.machine import DISABLED, STATE, Browser, Page
 from support.freepbx.module_test import EXTENSION, ModuleTest
 from support.harness import assert_latency
 from support.phones import describe, lock, locked
@@ -28,9 +28,8 @@ class Rules(ModuleTest):
         before = self.globals()
         self.assertIn("saved", self.rules().messages)
         self.assertEqual(self.globals(), before)
-        self.assertIn('<option value="barred,nightly"', self.browser.open("tally"))
-        self.rules(BARRED="barred,nightly")
-        self.assertEqual(self.globals()["BARRED"], "barred,nightly")
+        self.rules(BARRED="barred, premium-de")
+        self.assertEqual(self.globals()["BARRED"], "barred,premium-de")
         self.rules(BARRED="")
         self.assertEqual(self.machine.apply_config()[0]["BARRED"], "")
 
@@ -112,7 +111,7 @@ class Rules(ModuleTest):
             form = f"tally&view=destination&kind={kind}"
             stale = self.browser.open(form)
             self.replace_last_trunk_and_route()
-            page = self.browser.submit(form, stale, name="Spare", **{field: choice})
+            page = self.browser.submit(form, stale, name=kind, **{field: choice})
             self.assertNotIn("ext-trunk,2,1", str(self.machine.apply_config()))
             self.assertIn("trunk that you chose has been deleted", page.messages)
             self.assertEqual(page.fields[field], "")
@@ -131,8 +130,8 @@ class Rules(ModuleTest):
         rules, destination = self.browser.open("tally"), self.browser.open(form)
         self.replace_last_trunk_and_route()
         self.machine.change(**{kind: [row | {"name": "new"} for row in STATE[kind]] for kind in ("trunks", "routes")})
-        for cap in {"fraud_routes": ["3"]}, {"fraud_max": "10", "fraud_routes": ["3", "all"]}:
-            self.assertIn("rules are saved", self.rules(page=rules, free_routes=["2"], **cap).messages)
+        page = self.rules(page=rules, free_routes=["2"], fraud_max="10", fraud_routes=["3", "all"])
+        self.assertIn("rules are saved", page.messages)
         self.browser.submit(form, destination, name="Carrier", trunk="1")
         self.assertIn("ext-trunk,1,1", str(self.machine.apply_config()))
 
@@ -155,7 +154,7 @@ class Rules(ModuleTest):
         self.rules(MONTHLY_CALLS="6")
         self.browser.submit(EXTENSION, action="edit", tally_prepaid="yes")
         self.browser.submit("trunks&extdisplay=OUT_2", action="edittrunk", tally_max="5")
-        self.browser.add_destination("blacklist")
+        self.browser.add_destination("blacklist", name="Second")
         self.machine.evaluate(f"$tally->pbx()->restore(json_decode('{json.dumps(backup)}', true));")
         self.assertEqual((self.globals(), self.steps()), before)
 
@@ -167,7 +166,7 @@ class Extensions(ModuleTest):
         return self.browser.submit(EXTENSION, page, action="edit", **changes)
 
     def test_requests_have_the_prefix_and_the_user_and_the_page_says_what_is_not_in_force(self):
-        self.rules(SITE="b-", MONTHLY_MINUTES="", confirmed=["site b-"])
+        self.rules(SITE="b-", billing="no", confirmed=["site b-"])
         page = self.save(tally_prepaid="yes", tally_locked="yes", tally_minutes="50")
         self.assertRegex(page.messages, "manual lock .* 50 minutes .* new prefix.*Prepaid is not in force.*no rule is")
         phone = describe(self.server, "b-101")
@@ -187,18 +186,19 @@ class Extensions(ModuleTest):
         self.save(page, tally_minutes="5")
         self.assertIn("101", locked(self.server))
         self.machine.apply_config()
-        self.assertIn("Locked for toll fraud: 101.", self.machine.state["notices"]["doctor"])
+        self.assertIn("101 (Room 101) is locked for toll fraud", str(self.notices("lock")))
         self.save(tally_locked="no")
         self.machine.apply_config()
         self.assertEqual(locked(self.server), {})
-        self.assertNotIn("101", str(self.machine.state["notices"]))
+        self.assertEqual(self.notices("lock"), [])
 
     def test_a_fraud_lock_stays_until_apply_config_has_loaded_the_new_secret(self):
         self.rules(fraud_max="1", fraud_routes=["all"])
         lock(self.server, "101")
         self.server.ctl("lock", "101")
         self.assertRegex(self.browser.open(EXTENSION).messages, "secret first.* Apply Config. Only then")
-        self.assertRegex(self.machine.run_minute_job()["doctor"], "secret first.* Apply Config. Then unlock")
+        self.machine.run_minute_job()
+        self.assertRegex(self.notices("lock")[0][2], "secret first.* Apply Config. Then unlock")
         for old in "stolen", "new":
             page = self.save(tally_locked="no", devinfo_secret="new", devinfo_secret_origional=old, tally_minutes="5")
             self.assertIn("101 stays locked for toll fraud, because its old secret works until", page.messages)
@@ -329,7 +329,7 @@ class Console(ModuleTest):
                          bearer + "".join(f"{response.headers}{response.text}" for response in responses))
         self.server.stop()
         self.assertIn("does not respond", self.ask(self.browser, "GET", "v1/status", Authorization=bearer).text)
-        self.assertIn("does not respond", self.browser.open("tallyconsole").messages)
+        self.assertIn("does not respond", Page(self.ask(self.browser, "GET", "").text).messages)
 
     def test_it_refuses_a_missing_login_a_logout_another_site_and_a_user_without_the_item(self):
         def status(browser, **headers):
@@ -337,7 +337,7 @@ class Console(ModuleTest):
         bearer = self.sign_in(self.browser)
         clerk, idle = Browser(self.machine, sections="tally"), Browser(self.machine, idle=700)
         refused = [status(Browser(self.machine, user=None), Authorization=bearer),
-                   self.ask(Browser(self.machine, user=None), "GET", "").code,
+                   self.ask(Browser(self.machine, user=None), "GET", "main.js").code,
                    status(Browser(self.machine), Authorization=bearer), status(self.browser),
                    status(self.browser, Authorization=bearer, Sec_Fetch_Site="cross-site"),
                    status(clerk, Authorization=self.sign_in(clerk)), status(idle, Authorization=self.sign_in(idle))]

@@ -60,7 +60,7 @@ class ReleasedSettings(ServerTest):
         self.assertInForce()
         self.assertEqual(self.machine.evaluate("return $tally->bulkExport('trunks');"),
                          [{"tally_limit": "carrier=30"}, {"tally_limit": "none"}])
-        Browser(self.machine).add_destination("blacklist")
+        Browser(self.machine).add_destination("blacklist", name="New")
         self.assertEqual(list(self.machine.state["store"]["destinations"]), [*DESTINATIONS, "9"])
 
     def test_a_backup_restores_the_settings(self):

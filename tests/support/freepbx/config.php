@@ -21,12 +21,19 @@ if ($display === 'login') {
 } elseif ($display === 'idle') {
     // For tests: adds to the session's idle time, and prints the sum in seconds.
     exit((string) (time() - ($_SESSION['AMP_user']->_lastactivity -= (int) $_GET['add'])));
+} elseif (!isset($_SESSION['AMP_user'])) {
+    exit("FreePBX's login");
 }
+ob_start();
 $currentcomponent = FreePBX::create();
 FreePBX::Tally()->doConfigPageInit($display);
 foreach ($currentcomponent->recorded as [$method, $function]) {
     $GLOBALS['abort'] = isset($_POST['is_duplicate']);
     $function();
+}
+if ($display === 'extensions') {
+    $name = array_column($db['users'], 'name', 'extension')[$_GET['extdisplay'] ?? ''] ?? '';
+    echo "<form method=\"post\"><div class=\"element-container\"><input name=\"name\" value=\"$name\"></div>";
 }
 FreePBX::Tally()->doGuiHook($currentcomponent);
 if ($display === 'trunks') {

@@ -46,7 +46,9 @@ chown -R nobody /etc/freepbx.conf /etc/asterisk "$WEB"
 echo booted
 exec cat
 """
-STATE = {"config": {"ASTETCDIR": "/etc/asterisk", "SESSION_TIMEOUT": 600, "FREEPBX_SYSTEM_IDENT": "Hotel"},
+STATE = {"config": {"ASTETCDIR": "/etc/asterisk", "SESSION_TIMEOUT": 600, "FREEPBX_SYSTEM_IDENT": "Hotel",
+                    "AMPEXTENSIONS": "extensions", "AMPASTERISKUSER": "asterisk"},
+         "dialable": ["*201"], "notice_heads": {},
          "status": ABSENT, "is_broken": False, "mail_server": "up", "mails": [],
          "store": {}, "notices": {}, "uids": [], "reloads": 0, "loaded_globals": "", "inbound": {}, "backup_jobs": {},
          "custom_destinations": [], "codes": {"cfpon": "*93", "cfbpon": "*94", "cfupon": "*95"},
@@ -114,7 +116,7 @@ class Machine:
     def install(self, *arguments):
         """Runs the setup with a listener that no other test has, and starts the web server."""
         with open(self.node.conf, "a", encoding="utf-8") as file:
-            file.write(f"\n[api]\nfallback-listen = 127.0.0.1:{free_port()}\n")
+            file.write(f"\n[fastagi]\nallow-user = any\n[api]\nfallback-listen = 127.0.0.1:{free_port()}\n")
         self.setup("49", *arguments)
         return self.serve()
 
@@ -149,9 +151,11 @@ class Machine:
 class Page(str):
     """A page's HTML."""
 
+    is_redirected = False
+
     @property
     def messages(self):
-        return html.unescape(" | ".join(re.findall(r'tally-message">([^<]*)', self)))
+        return html.unescape(re.sub("<[^>]*>", "", " | ".join(re.findall(r'tally-message">(.*?)</div>', self, re.S))))
 
     @property
     def fields(self):
@@ -161,7 +165,7 @@ class Page(str):
             name, value = (html.unescape(re.search(rf'\b{key}="([^"]*)"', attributes)[1]) for key in ("name", "value"))
             if 'type="checkbox"' not in attributes or " checked" in attributes:
                 found[name] = [*found.get(name, []), value] if name.endswith("[]") else found.get(name, value)
-        return found | dict(re.findall(r'<select [^>]*name="(\w+)">.*?<option value="([^"]*)" selected', self))
+        return found | dict(re.findall(r'<select [^>]*name="(\w+)"[^>]*>.*?<option value="([^"]*)" selected', self))
 
 
 class Browser:
@@ -169,6 +173,7 @@ class Browser:
         self.url = f"http://127.0.0.1:{machine.port}/admin/"
         self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}),
                                                   urllib.request.HTTPCookieProcessor(http.cookiejar.CookieJar()))
+        self.is_redirected = False
         if user:
             self.open(f"login&user={user}&sections={sections}&idle={idle}")
 
@@ -179,6 +184,7 @@ class Browser:
             response = self.opener.open(request, timeout=seconds(60))
         except urllib.error.HTTPError as error:
             response = error
+        self.is_redirected = hasattr(request, "redirect_dict")  # urllib records the redirects there.
         with response:
             return Response(response.status, response.headers, response.read().decode())
 
@@ -186,13 +192,15 @@ class Browser:
         body = form and urllib.parse.urlencode(form, doseq=True).encode()
         response = self.request("POST" if form else "GET", f"config.php?display={display}", body)
         assert response.code == 200 and "Fatal error" not in response.text, response.text
-        return Page(response.text)
+        page = Page(response.text)
+        page.is_redirected = self.is_redirected
+        return page
 
     def submit(self, display, page=None, **changes):
         """Changes fields of a page's form and submits it. A list's name is given without its brackets."""
         changes = {f"{name}[]" if isinstance(value, list) else name: value for name, value in changes.items()}
         return self.open(display, (page or self.open(display)).fields | changes)
 
-    def add_destination(self, kind, *values, name="Any", then="from-did-direct,101,1", **more):
+    def add_destination(self, kind, *values, name=None, then="from-did-direct,101,1", **more):
         fields = {f"field{i}": value for i, value in enumerate(values)}
-        return self.submit(f"tally&view=destination&kind={kind}", name=name, Any0=then, **fields, **more)
+        return self.submit(f"tally&view=destination&kind={kind}", name=name or kind, Any0=then, **fields, **more)

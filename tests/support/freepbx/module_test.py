@@ -23,6 +23,12 @@ class ModuleTest(ServerTest):
         return {name: value for name, value in self.machine.apply_config()[0].items()
                 if value and not name.startswith("OUTRT_NAME_")}
 
+    def notices(self, kind):
+        """Returns the title, the link and the text of the dashboard's notifications whose IDs start with `kind`."""
+        state = self.machine.state
+        return [(*state["notice_heads"][name], text) for name, text in (state["notices"] or {}).items()
+                if name.startswith(kind)]
+
     def steps(self):
         return [call[:2] for call in self.machine.apply_config()[1]]
 

@@ -65,6 +65,16 @@ class FreePBX
         return self::create()->module ??= new FreePBX\modules\Tally(self::create());
     }
 
+    /** Plays Asterisk's `dialplan show globals` and `dialplan show NUMBER@from-internal`. */
+    private static function command(string $line)
+    {
+        if (!preg_match('/ (\S+)@from-internal$/', $line, $found)) {
+            return $GLOBALS['db']['loaded_globals'];
+        }
+        $contexts = [...in_array($found[1], $GLOBALS['db']['dialable'], true) ? ['ext-local'] : [], 'bad-number'];
+        return implode(array_map(fn ($name) => "[ Included context '$name' created by 'pbx_config' ]\n", $contexts));
+    }
+
     public function __get($name)
     {
         if ($name === 'Mail') {
@@ -95,7 +105,8 @@ class FreePBX
             'getDestination' => fn () => tally_getdestinfo($first),
             'getDriver' => fn () => $this,
             'connected' => fn () => true,
-            'Command' => fn () => ['data' => $db['loaded_globals']],
+            'Command' => fn () => ['data' => self::command($first)],
+            'checkUsage' => fn () => array_intersect($first, array_column($db['users'], 'extension')),
             'section_exists' => fn () => (bool) $db['routes']];
         if (isset($methods[$name])) {
             return $methods[$name]();
@@ -104,8 +115,9 @@ class FreePBX
             tally_change_destination($first, $second);
         } elseif (in_array($name, ['add_error', 'add_warning', 'add_notice'], true)) {
             $db['notices'][$second] = "$name $arguments[3]";
+            $db['notice_heads'][$second] = [$arguments[2], $arguments[4]];
         } elseif ($name === 'delete') {
-            unset($db['notices'][$second]);
+            unset($db['notices'][$second], $db['notice_heads'][$second]);
         } else {
             $this->recorded[] = [$name, ...array_map(fn ($each) => $each->arguments[0] ?? $each, $arguments)];
         }

@@ -109,6 +109,7 @@ class BulkHandler
         if ($cells['tally_minutes'] !== '' && $minutes !== $phone->minutes()) {
             $phone->setMinutes($minutes);
         }
+        (new Removals($this->pbx))->keep($phone, $isLocked, $cells['tally_minutes'] === '' ? null : $minutes);
     }
 
     private static function flag(array $cells, string $column): ?bool

@@ -34,8 +34,15 @@ class ConsoleProxy
             return '<h1>Tally Console</h1>' . Html::alert('danger', $failure->getMessage());
         }
         $pass = $_SESSION['tally_pass'][Request::user()] ??= bin2hex(random_bytes(16));
-        return "<script>sessionStorage.setItem('token', '$pass'); "
-            . "location.replace('modules/tally/console/index.php/');</script>";
+        return "<script>sessionStorage.setItem('token', '$pass'); sessionStorage.setItem('from-menu', 'yes'); "
+            . "location.replace('modules/tally/console/index.php/' + location.hash);</script>";
+    }
+
+    /** Returns what follows `display=` in a link to the phone's page. Without the console, it is the module's page. */
+    public static function displayOf(string $phone): string
+    {
+        $view = $phone === '' ? '' : '#phone?of=' . rawurlencode($phone);
+        return Installation::hasConsole() ? self::MENU_ITEM . $view : 'tally';
     }
 
     /** Responds to a request for console/index.php. */
@@ -46,7 +53,7 @@ class ConsoleProxy
         $headers = array_change_key_case(getallheaders());
         $isFile = $method === 'GET' && preg_match('~^/(\w+\.(js|css))?$~D', $target);
         if (!self::isLoggedIn($freepbx)) {
-            self::refuse(403, 'Log in to FreePBX as a user who may open Tally Console.');
+            self::refuse(403, 'Log in to FreePBX as a user who may open Tally Console.', $target === '/');
         } elseif (!$isFile && !(preg_match('~^/v1/[!-\~]*$~D', $target) && self::isFromConsole($headers))) {
             self::refuse(403, "Open the console again from FreePBX's menu.");
         } elseif ($method === 'GET' && preg_match('~^/v1/freepbx\??$~D', $target)) {
@@ -58,7 +65,7 @@ class ConsoleProxy
                 $isQuick = $isFile || preg_match('~^/v1/(status|token)\b~', $target);
                 $this->forward($method, $target, $headers, $isQuick ? Node::TIMEOUT_SECONDS : self::QUERY_SECONDS);
             } catch (Failure $failure) {
-                self::refuse(503, $failure->getMessage());
+                self::refuse(503, $failure->getMessage(), $target === '/');
             }
         }
     }
@@ -110,8 +117,13 @@ class ConsoleProxy
         echo json_encode($facts, JSON_INVALID_UTF8_SUBSTITUTE);
     }
 
-    private static function refuse(int $status, string $detail): void
+    /** @param bool $isPage Lead the browser to the menu item instead, which shows FreePBX's login or the error. */
+    private static function refuse(int $status, string $detail, bool $isPage = false): void
     {
+        if ($isPage) {
+            header('Location: ../../../../config.php?display=' . self::MENU_ITEM, true, 303);
+            return;
+        }
         header('Content-Type: application/problem+json', true, $status);
         header('Cache-Control: no-store');
         echo json_encode(['status' => $status, 'detail' => $detail], JSON_INVALID_UTF8_SUBSTITUTE);

@@ -7,8 +7,8 @@ namespace FreePBX\modules\Tally;
 /** The list of destinations, and the form for one. */
 class DestinationForm
 {
-    private const NAME = ['pattern' => '[\w.\-]+', 'required' => true];
-    private const NUMBER = ['inputmode' => 'numeric', 'pattern' => '0*[1-9]\d*', 'required' => true];
+    private const NAME = ['pattern' => '[\w.\-]{1,64}', 'required' => true];
+    private const NUMBER = ['inputmode' => 'numeric', 'pattern' => '[1-9]\d{0,8}', 'required' => true];
     /**
      * The title, the effect and the fields of each kind. A field has a label, a default, attributes and help. The
      * subroutine's argument is the values of the fields, joined by an equals sign.
@@ -16,20 +16,22 @@ class DestinationForm
     private const KINDS = [
         'limit' => ['Call Limit', 'Allows a number of concurrent calls, and gives further callers a busy signal.', [
             ['Name of the Limit', '', self::NAME,
-             'Such as support. Destinations and trunks with the same name share the limit, also on other PBXs.'],
-            ['Concurrent Calls', '', self::NUMBER, 'Such as 10.']]],
+             'Up to 64 letters, digits and ._-, such as support. Destinations and trunks with the same name share the '
+                . 'limit, also on other PBXs.'],
+            ['Concurrent Calls', '', self::NUMBER, 'A number from 1, such as 10.']]],
         'trunk-destination' => [
             'Limited Trunk',
             'Sends calls to a trunk, within the limit on its page. If the trunk is full, the caller gets congestion.',
             []],
         'blacklist' => ['Blacklist', 'Rejects the callers on the list "blacklist", which you edit in the console.', []],
         'night' => ['Night Switch', 'While the switch "night" is on in the console, dials an internal number.', [
-            ['Number at Night', '', ['pattern' => '[0-9*#+]+', 'required' => true],
+            ['Number at Night', '', ['pattern' => '[0-9*#+]{1,32}', 'required' => true],
              'An extension, a queue, or *201 for the voicemail of 201.']]],
         'last-agent' => ['Last Agent', 'First rings the extension that the caller last spoke to within a day.', [
-            ['Ring Time', '15', self::NUMBER, 'In seconds, such as 15.']]],
+            ['Ring Time', '15', ['pattern' => '[1-9]\d{0,3}'] + self::NUMBER, 'From 1 to 9999 seconds, such as 15.']]],
         'ticket' => ['Ticket Number', "Says the caller's number of the day, and puts it before the caller ID name.", [
-            ['Counter', 'tickets', self::NAME, 'Destinations with the same counter, such as tickets, share it.']]]];
+            ['Counter', 'tickets', ['pattern' => '[\w.\-]{1,55}'] + self::NAME,
+             'Up to 55 letters, digits and ._-, such as tickets. Destinations with the same counter share it.']]]];
 
     private Pbx $pbx;
 
@@ -130,9 +132,27 @@ class DestinationForm
             throw new Failure('This destination does not exist.');
         }
         $destination = self::posted($kind);
+        $this->checkFields($destination);
         $this->pbx->trunkGenerations->check([Destinations::trunkOf($destination['next'])]);
         $this->pbx->destinations->save($stored ? (int) $id : null, $destination);
         $this->pbx->forgetDeleted();
+    }
+
+    private function checkFields(array $destination): void
+    {
+        ['kind' => $kind, 'argument' => $argument, 'next' => $next] = $destination;
+        foreach (self::KINDS[$kind][2] as $i => [$label, , $attributes, $help]) {
+            if (!preg_match("/^$attributes[pattern]$/D", Request::text("field$i"))) {
+                throw new Failure("$label is invalid. $help");
+            }
+        }
+        if ($kind === 'trunk-destination' && $next === '') {
+            throw new Failure('Choose a trunk.');
+        }
+        if ($kind === 'night' && $this->pbx->lacksNumber($argument)) {
+            throw new Failure("Number at Night: $argument does not exist. If it is a new voicemail or feature code, "
+                . 'click Apply Config first.');
+        }
     }
 
     private static function posted(string $kind): array

@@ -71,7 +71,10 @@ class Destinations
      */
     public function all(): array
     {
-        return array_filter($this->store->getAll(self::GROUP), function ($stored): bool {
+        // FreePBX sorts the keys as texts.
+        $all = $this->store->getAll(self::GROUP);
+        ksort($all, SORT_NUMERIC);
+        return array_filter($all, function ($stored): bool {
             $texts = is_array($stored) ? array_filter($stored, 'is_string') : [];
             return isset($texts['name'], $texts['argument'], $texts['next'], self::KINDS[$texts['kind'] ?? '']);
         });
@@ -83,6 +86,11 @@ class Destinations
         self::check($destination);
         if (!preg_match('/^[^\x00-\x1f]{1,100}$/Du', $destination['name'])) {
             throw new Failure('Enter a name of up to 100 characters.');
+        }
+        $names = array_map(fn (array $each) => strtolower($each['name']), $this->all());
+        $name = strtolower($destination['name']);
+        if ($name !== ($names[$id ?? 0] ?? null) && in_array($name, $names, true)) {
+            throw new Failure("Another destination already has the name \"$destination[name]\".");
         }
         if ($id !== null && in_array(self::target($id), $this->path($destination['next']), true)) {
             throw new Failure('Calls would return to this destination forever. Choose another place to continue.');

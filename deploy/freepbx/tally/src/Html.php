@@ -27,9 +27,9 @@ class Html
         return $contentHtml === null ? "$html>" : "$html>$contentHtml</$name>";
     }
 
-    public static function alert(string $level, string $text): string
+    public static function alert(string $level, string $text, string $moreHtml = ''): string
     {
-        return self::tag('div', ['class' => "alert alert-$level tally-message"], self::text($text));
+        return self::tag('div', ['class' => "alert alert-$level tally-message"], self::text($text) . $moreHtml);
     }
 
     public static function hidden(string $name, string $value): string
@@ -43,12 +43,15 @@ class Html
         return self::tag('input', $attributes);
     }
 
-    /** A field of the type `number` would drop or reinterpret the comma of 1,000. */
-    public static function number(string $name, string $value, array $attributes = []): string
+    /**
+     * A field of the type `number` would drop or reinterpret the comma of 1,000.
+     *
+     * @param string $error Names the field, and gives an example.
+     */
+    public static function number(string $name, string $value, string $error, array $attributes = []): string
     {
         return self::input($name, $value, $attributes + [
-            'inputmode' => 'numeric', 'pattern' => '\s*\d{0,9}\s*',
-            'data-invalid' => 'Enter a number without separators or units, such as 1000.']);
+            'inputmode' => 'numeric', 'pattern' => '\s*\d{0,9}\s*', 'data-invalid' => $error]);
     }
 
     public static function checkbox(string $name, string $value, bool $isChecked, string $label): string
@@ -58,14 +61,14 @@ class Html
     }
 
     /** @param string[] $labels The options by value. A chosen value that is not among them is added. */
-    public static function select(string $name, array $labels, string $chosen): string
+    public static function select(string $name, array $labels, string $chosen, array $more = []): string
     {
         $options = '';
         foreach ($labels + [$chosen => $chosen] as $value => $label) {
             $attributes = ['value' => "$value", 'selected' => "$value" === $chosen];
             $options .= self::tag('option', $attributes, self::text($label));
         }
-        return self::tag('select', ['class' => 'form-control', 'id' => $name, 'name' => $name], $options);
+        return self::tag('select', ['class' => 'form-control', 'id' => $name, 'name' => $name] + $more, $options);
     }
 
     /**
@@ -99,7 +102,8 @@ class Html
     public static function form(string $action, string $fieldsHtml, string $query = '', array $attributes = []): string
     {
         $attributes += ['name' => "tally-$action", 'method' => 'post', 'action' => "config.php?display=tally$query"];
-        return self::tag('form', $attributes, self::hidden('action', $action) . $fieldsHtml);
+        $hiddenHtml = self::hidden('action', $action) . self::hidden('form_id', bin2hex(random_bytes(8)));
+        return self::tag('form', $attributes, $hiddenHtml . $fieldsHtml);
     }
 
     /** Returns the form on which FreePBX's action bar acts. Its button Delete submits the form `delete`. */
@@ -107,6 +111,8 @@ class Html
     {
         // The Enter key needs a submit button inside the form.
         return self::form($action, $fieldsHtml . self::tag('button', ['hidden' => true], ''), $query, [
+            // After a refusal, the fields' initial values are the unsaved ones.
+            'onreset' => "location.replace(this.getAttribute('action'))",
             'class' => 'fpbx-submit', 'data-fpbx-delete' => "javascript:document.forms['tally-delete'].submit()"]);
     }
 }

@@ -47,8 +47,12 @@ class Import
                 }
             }
         }
+        if (isset($values['BARRED_ROUTES'])) {
+            $values['BARRED_ROUTES'] = strtr($values['BARRED_ROUTES'], '& ', ',,');
+        }
         $patterns = ['/^LIMIT_[1-9]\d*$/D' => '([\w.-]{1,64}=\d{1,9})?', '/^(LIMIT|MAX)_0/' => '',
-                     '/^FREE_ROUTES$/D' => '[\d,]*', '/^PREPAID$/D' => '[\w#*+.@,-]*', '/^WARNING_TONE$/D' => '\d*'];
+                     '/^FREE_ROUTES$/D' => '[\d,]*', '/^PREPAID$/D' => '[\w#*+.@,-]*', '/^WARNING_TONE$/D' => '\d*',
+                     '/^BARRED_ROUTES$/D' => '[\w.,-]*'];
         foreach ($values as $name => $value) {
             foreach ($patterns as $names => $pattern) {
                 if (preg_match($names, $name) && !preg_match("/^$pattern$/D", $value)) {

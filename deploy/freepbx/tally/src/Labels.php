@@ -90,8 +90,23 @@ class Labels
         (new Notices($this->pbx))->show('labels', 'warning', "Tally's labels are out of date", $errors);
     }
 
+    /** Returns the label for a display name, or an empty text if the module writes no labels. */
+    public function labelFor(string $name): string
+    {
+        // The pattern ends before a continuation byte would be split from its character.
+        preg_match('/^.{0,' . self::LABEL_MAX . '}(?![\x80-\xbf])/s', $name, $start);
+        return $this->isOn() ? rtrim($start[0]) : '';
+    }
+
+    /** Records a label that the module has stored with a correction or a removal. */
+    public function adopt(Phone $phone, string $label): void
+    {
+        $written = $this->store->getConfig('written', self::GROUP) ?: [];
+        $this->store->setConfig('written', [$phone->name => $label] + $written, self::GROUP);
+    }
+
     /** @return string|false `yes`, `suggested`, or false if it is off. */
-    private function setting()
+    public function setting()
     {
         return $this->store->getConfig('labels', Settings::STATE);
     }
@@ -106,9 +121,7 @@ class Labels
     {
         $labels = [];
         foreach ($this->pbx->displayNames() as $extension => $name) {
-            // The pattern ends before a continuation byte would be split from its character.
-            preg_match('/^.{0,' . self::LABEL_MAX . '}(?![\x80-\xbf])/s', $name, $start);
-            $labels[$site . $extension] = rtrim($start[0]);
+            $labels[$site . $extension] = $this->labelFor($name);
         }
         return array_diff($labels, ['']);
     }

@@ -11,16 +11,20 @@ class LockAdvice
     public const NO_PHONE_FINDING = 'Calls that no extension pays for have spent their daily minutes under the fraud '
         . 'cap, and were refused until midnight. Check the destinations of incoming calls. Then run tallyctl unlock '
         . 'no-phone.';
-    private const NAMES_MAX = 10;
+    private const NOTICES_MAX = 10;
 
     /** @var array<string, string> The display names of this PBX's extensions, by phone. */
     private array $names = [];
+    /** @var array<string, string> The `display` of each extension's page, by phone. */
+    private array $pages = [];
 
     public function __construct(Pbx $pbx)
     {
         $site = strtolower($pbx->site());
+        $page = $pbx->freepbx->Config->get('AMPEXTENSIONS') === 'deviceanduser' ? 'users' : 'extensions';
         foreach ($pbx->displayNames() as $extension => $name) {
             $this->names[$site . $extension] = $name;
+            $this->pages[$site . $extension] = "$page&extdisplay=" . urlencode("$extension");
         }
     }
 
@@ -43,20 +47,22 @@ class LockAdvice
     }
 
     /**
-     * @param string[] $phones
-     * @return string[] A finding for each group of phones that has the same remedy.
+     * @param string[] $phones Those with a toll fraud lock.
+     * @return array<string, string[]> The title, the text and the page of each notice, by its ID.
      */
-    public function findings(array $phones): array
+    public function notices(array $phones): array
     {
-        $groups = [];
-        foreach (array_diff($phones, [self::NO_PHONE]) as $phone) {
-            $groups[$this->remedy($phone)][] = $phone;
+        $notices = [];
+        foreach (array_slice($phones, 0, self::NOTICES_MAX) as $phone) {
+            $notices[Notices::id('lock', $phone)] = $phone === self::NO_PHONE
+                ? ['Possible toll fraud', self::NO_PHONE_FINDING, ConsoleProxy::displayOf($phone)]
+                : ["{$this->describe($phone)} is locked for toll fraud", $this->remedy($phone),
+                   $this->pages[$phone] ?? ConsoleProxy::displayOf($phone)];
         }
-        $findings = in_array(self::NO_PHONE, $phones, true) ? [self::NO_PHONE_FINDING] : [];
-        foreach ($groups as $remedy => $group) {
-            $findings[] = 'Locked for toll fraud: ' . implode(', ', array_slice($group, 0, self::NAMES_MAX))
-                . (count($group) > self::NAMES_MAX ? ' and others' : '') . ". $remedy";
+        if (count($phones) > self::NOTICES_MAX) {
+            $notices['lock_all'] = [count($phones) . ' phones are locked for toll fraud',
+                                    'To list them, run as root: tallyctl locks', ConsoleProxy::displayOf('')];
         }
-        return $findings;
+        return $notices;
     }
 }

@@ -33,16 +33,16 @@ class MailForm
         $this->mail->setAddress(self::checkedAddress());
     }
 
-    /** Uses the typed address, and saves nothing. */
-    public function sendTest(): void
+    /** Uses the typed address, and saves nothing. Returns the confirmation. */
+    public function sendTest(): string
     {
         $address = self::checkedAddress();
         if ($address === '') {
             throw new Failure('Enter an address for the test.');
         }
         $this->mail->sendTest($address);
-        Messages::add('success', "FreePBX's mailer has accepted a test e-mail to $address."
-            . ($address === $this->mail->address() ? '' : ' The address is not saved yet.'));
+        return "FreePBX's mailer has accepted a test e-mail to $address."
+            . ($address === $this->mail->address() ? '' : ' The address is not saved yet.');
     }
 
     /** @param bool $isUnsaved Show what the user has sent. */
@@ -50,9 +50,9 @@ class MailForm
     {
         $address = $isUnsaved ? Request::text('mail_to') : $this->mail->address();
         $button = ['type' => 'button', 'class' => 'btn btn-default', 'id' => 'tally-test-mail',
-                   'onclick' => self::TEST_SCRIPT];
-        $html = Html::input('mail_to', $address, ['placeholder' => 'Off', 'inputmode' => 'email'])
-            . Html::tag('button', $button, 'Send a Test');
+                   'style' => 'flex: none', 'onclick' => self::TEST_SCRIPT];
+        $input = ['placeholder' => 'Off', 'inputmode' => 'email', 'style' => 'min-width: 0'];
+        $html = Html::input('mail_to', $address, $input) . Html::tag('button', $button, 'Send a Test');
         return Html::field(
             'mail_to',
             'Fraud Cap: E-mail',

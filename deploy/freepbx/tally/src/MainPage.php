@@ -20,24 +20,21 @@ class MainPage
         $this->destinations = new DestinationForm($pbx);
     }
 
-    /** Performs the request's action, and returns the page. */
+    /** Returns the page. A POST redirects instead, so that a reload repeats nothing. */
     public function respond(): string
     {
-        $action = Request::postedAction();
-        try {
-            $this->perform($action);
-            $isRefused = false;
-        } catch (Failure $failure) {
-            Messages::add('danger', "Nothing was saved. {$failure->getMessage()}");
-            $isRefused = true;
+        if (Request::postedAction() !== '') {
+            header('Location: config.php?display=tally' . $this->post(), true, 303);
+            exit;
         }
-        if (Request::text('view') === 'destination' && ($action === '' || $isRefused)) {
-            $html = $this->destinations->render($isRefused && $action === 'destination');
+        $unsaved = Request::takeInput();
+        if (Request::text('view') === 'destination') {
+            $html = $this->destinations->render($unsaved === 'destination');
             $this->buttons = $this->destinations->buttons();
         } else {
             $importHtml = $this->renderImport();
-            $formsHtml = !$importHtml ? $this->rules->render()
-                : $importHtml . (new MailForm($this->pbx))->render(isset($_POST['mail_to']));
+            $formsHtml = !$importHtml ? $this->rules->render(Request::has('revision'))
+                : $importHtml . (new MailForm($this->pbx))->render(Request::has('mail_to'));
             $html = (new Dashboard($this->pbx))->render() . $formsHtml . $this->destinations->renderList();
             $this->buttons = $importHtml ? ['submit' => 'Import']
                 : ['submit' => $this->rules->submitLabel(), 'reset' => 'Reset'];
@@ -56,23 +53,54 @@ class MainPage
         return $bar;
     }
 
-    private function perform(string $action): void
+    /** Performs the posted action, unless it is the second of a double click. Returns the rest of the next URL. */
+    private function post(): string
     {
-        if ($action === 'rules') {
-            $this->rules->save();
-        } elseif ($action === 'mail') {
-            (new MailForm($this->pbx))->save();
-            Messages::add('success', 'The address is saved.');
-        } elseif ($action === 'test-mail') {
-            $this->rules->keepInput();
-            (new MailForm($this->pbx))->sendTest();
-        } elseif ($action === 'import') {
-            (new Import($this->pbx))->run();
-            Messages::add('success', 'The settings are imported. Click Apply Config.');
-        } elseif ($action === 'destination') {
-            $this->destinations->save();
-        } elseif ($action === 'delete') {
-            $this->pbx->destinations->delete((int) Request::text('id'));
+        $action = Request::postedAction();
+        $digest = sha1(serialize([$_GET, $_POST]));
+        try {
+            [$lastDigest, $confirmation] = $_SESSION['tally_last_post'] ?? ['', null];
+            $confirmation = $digest === $lastDigest ? $confirmation : $this->perform($action);
+        } catch (Failure $failure) {
+            Messages::add('danger', "Nothing was saved. {$failure->getMessage()}");
+            if (!$failure instanceof StaleForm) {
+                Request::keepInput();
+            }
+            $query = array_intersect_key($_GET, ['view' => true, 'kind' => true, 'id' => true]);
+            return $query ? '&' . http_build_query($query, '', '&') : '';
+        }
+        if ($confirmation === null || $action === 'test-mail') {
+            Request::keepInput();
+        }
+        if ($confirmation !== null) {
+            $_SESSION['tally_last_post'] = [$digest, $confirmation];
+            Messages::add('success', $confirmation);
+        }
+        return '';
+    }
+
+    /** Returns the confirmation, or null if nothing has been done. */
+    private function perform(string $action): ?string
+    {
+        switch ($action) {
+            case 'rules':
+                return $this->rules->save() ? 'The rules are saved. Click Apply Config.' : null;
+            case 'mail':
+                (new MailForm($this->pbx))->save();
+                return 'The address is saved.';
+            case 'test-mail':
+                return (new MailForm($this->pbx))->sendTest();
+            case 'import':
+                (new Import($this->pbx))->run();
+                return 'The settings are imported. Click Apply Config.';
+            case 'destination':
+                $this->destinations->save();
+                return 'The destination is saved. Click Apply Config.';
+            case 'delete':
+                $this->pbx->destinations->delete((int) Request::text('id'));
+                return 'The destination is deleted. Click Apply Config.';
+            default:
+                return null;
         }
     }
 

@@ -10,8 +10,8 @@ class Node
     /** Pages must say within five seconds that the node is down. */
     public const TIMEOUT_SECONDS = 3;
 
-    /** @var ?array<string, string> The section [api] of tally.conf. */
-    private ?array $api = null;
+    /** @var ?array[] The output of `tallyctl config show`. */
+    private ?array $settings = null;
     /** After one request has had no response, the others fail at once. */
     private ?Failure $outage = null;
 
@@ -50,8 +50,8 @@ class Node
             throw $this->outage = self::revoked();
         }
         if ($status !== 200 || !is_array($result)) {
-            $message = 'The node responded: ' . ($result['detail'] ?? "HTTP status $status") . '.';
-            throw $status === 503 ? new Outage($message) : new Failure($message);
+            $refusal = new Refusal((is_array($result) ? $result : []) + ['detail' => "HTTP status $status"]);
+            throw $status === 503 ? new Outage($refusal->getMessage()) : $refusal;
         }
         return $result;
     }
@@ -99,7 +99,7 @@ class Node
      */
     public function prepare(string $method, string $target, array $headers = [])
     {
-        $api = $this->api ??= self::readListener();
+        $api = $this->listener();
         // The node may listen on all addresses.
         $address = preg_replace(['/^0\.0\.0\.0:/', '/^\[::\]:/'], ['127.0.0.1:', '[::1]:'], $api['listen']);
         $headers[] = 'Authorization: Bearer ' . Installation::secret();
@@ -117,16 +117,22 @@ class Node
         return $curl;
     }
 
-    /** The address is not stored, because `tallyctl token --lan` or the administrator may change it. */
-    private static function readListener(): array
+    /** @return array<string, array> Each setting of a section of tally.conf has a `value`, and a `line` if it is set. */
+    public function settings(string $section): array
     {
         try {
-            $settings = Installation::tallyctl('config show', 1);
+            $all = $this->settings ??= Installation::tallyctl('config show', 1);
         } catch (Failure $failure) {
             // Without its programs or with an invalid tally.conf, the node cannot start either.
             throw new Outage($failure->getMessage());
         }
-        $api = array_column(array_filter($settings, fn (array $each) => $each['section'] === 'api'), 'value', 'name');
+        return array_column(array_filter($all, fn (array $each) => $each['section'] === $section), null, 'name');
+    }
+
+    /** The address is not stored, because `tallyctl token --lan` or the administrator may change it. */
+    private function listener(): array
+    {
+        $api = array_column($this->settings('api'), 'value', 'name');
         if (($api['listen'] ?? '') === '') {
             throw new Failure("The node's HTTP API is off. " . Installation::setupAdvice());
         }

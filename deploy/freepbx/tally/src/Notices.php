@@ -16,6 +16,12 @@ class Notices
         $this->pbx = $pbx;
     }
 
+    /** Returns the ID for one of several notifications of a kind. FreePBX stores 24 characters. */
+    public static function id(string $kind, string $subject): string
+    {
+        return "{$kind}_" . substr(sha1($subject), 0, 16);
+    }
+
     /**
      * Adds the notification only if it has changed. FreePBX would otherwise log it again, and undo its dismissal.
      *
@@ -25,16 +31,27 @@ class Notices
     public function show(string $id, string $level, string $title, array $lines, string $display = 'tally'): void
     {
         $html = Html::text(implode("\n", $lines));
-        $digest = $lines ? sha1("$level $title $html") : false;
+        $digest = $lines ? sha1("$level $title $html $display") : false;
         if ($digest === $this->pbx->store->getConfig($id, self::GROUP)) {
             return;
         }
         $this->remove($id);
         if ($lines) {
             $notifications = $this->pbx->freepbx->Notifications;
-            $notifications->{"add_$level"}('tally', $id, $title, $html, "config.php?display=$display");
+            $notifications->{"add_$level"}('tally', $id, Html::text($title), $html, "config.php?display=$display");
             $this->pbx->store->setConfig($id, $digest, self::GROUP);
         }
+    }
+
+    /**
+     * Removes the notifications whose IDs start with the prefix.
+     *
+     * @param string[] $except
+     */
+    public function removeAll(string $prefix = '', array $except = []): void
+    {
+        $ids = preg_grep("/^$prefix/", array_keys($this->pbx->store->getAll(self::GROUP)));
+        array_map([$this, 'remove'], array_diff($ids, $except));
     }
 
     public function remove(string $id): void

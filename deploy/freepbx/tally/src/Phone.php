@@ -40,8 +40,7 @@ class Phone
     /** Returns a number, `unlimited`, or an empty text if the default applies. */
     public function minutes(): string
     {
-        $allowance = $this->allowance();
-        return $allowance ? (string) ($allowance['max'] ?? 'unlimited') : '';
+        return $this->allowances()['minutes'] ?? '';
     }
 
     /** Returns the prepaid minutes that are left. A debt is negative. */
@@ -97,8 +96,48 @@ class Phone
         if ($minutes === '') {
             $this->change('DELETE', 'allowances/minutes', []);
         } else {
-            $this->change('PUT', 'allowances/minutes', ['max' => strtolower($minutes), 'force' => 'true']);
+            $this->setAllowance('minutes', strtolower($minutes));
         }
+    }
+
+    /** @return array<string, string> A number or `unlimited`, by quota. */
+    public function allowances(): array
+    {
+        $maximums = array_column($this->state()['allowances'], 'max', 'name');
+        return array_map(fn (?int $max) => (string) ($max ?? 'unlimited'), $maximums);
+    }
+
+    /** Returns what a removal deletes and reinstate() can store again. */
+    public function settings(): array
+    {
+        return ['is_locked' => isset($this->locks()['manual']), 'allowances' => $this->allowances()];
+    }
+
+    /** @param array $settings As from settings(). An allowance that the phone has got meanwhile stays. */
+    public function reinstate(array $settings): void
+    {
+        if ($settings['is_locked'] && !isset($this->locks()['manual'])) {
+            $this->lock();
+        }
+        foreach (array_diff_key($settings['allowances'], $this->allowances()) as $quota => $max) {
+            $this->setAllowance($quota, $max);
+        }
+    }
+
+    /**
+     * @param string $key An idempotency key.
+     * @param array $options The members of the request's body, such as the next user's `label`.
+     */
+    public function remove(string $key, array $options): void
+    {
+        $options += ['n' => $this->state()['stay']['n']];
+        $this->state = null;
+        $this->node->postOnce($key, 'phone/remove', ['phone' => $this->name], $options);
+    }
+
+    private function setAllowance(string $quota, string $max): void
+    {
+        $this->change('PUT', "allowances/$quota", ['max' => $max, 'force' => 'true']);
     }
 
     private function change(string $method, string $route, array $query): void

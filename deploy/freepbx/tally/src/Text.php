@@ -14,6 +14,17 @@ class Text
         return trim(preg_replace('/[\p{Cc}\x{2028}\x{2029}]+/u', ' ', $valid));
     }
 
+    /** Joins the node's phrases into sentences, and omits empty ones. */
+    public static function sentences(string ...$texts): string
+    {
+        return implode(' ', array_map(fn (string $text) => ucfirst(rtrim($text, '.')) . '.', array_filter($texts)));
+    }
+
+    public static function count(int $number, string $noun): string
+    {
+        return "$number $noun" . ($number === 1 ? '' : 's');
+    }
+
     /** Works like line() for a name that one of FreePBX's forms has stored with HTML entities. */
     public static function decode(string $stored): string
     {

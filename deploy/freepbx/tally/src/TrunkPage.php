@@ -32,7 +32,9 @@ class TrunkPage
             . "default is the site's prefix and the trunk's name. A duplicate shares only a name that was typed.";
         $warningHtml = $this->pbx->settings->isSubmitted() ? ''
             : Html::alert('warning', "Tally's limit is not in force until you submit Applications > Tally.");
-        $maxHtml = Html::number('tally_max', $max);
+        $maxError = 'Tally: Concurrent Calls must be a number from 1, such as 30, or empty for no limit.';
+        // An imported limit of 0 is no limit.
+        $maxHtml = Html::number('tally_max', ltrim($max, '0'), $maxError, ['pattern' => '\s*([1-9]\d{0,8})?\s*']);
         $nameHtml = Html::input('tally_name', $name, [
             'pattern' => '[\w.\-]{1,64}', 'data-invalid' => "A limit's name has up to 64 letters, digits and ._-"]);
         return $warningHtml . Html::field('tally_max', 'Tally: Concurrent Calls', $maxHtml, $maxHelp)
