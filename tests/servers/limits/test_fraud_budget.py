@@ -6,7 +6,10 @@ import pytest
 
 from support.cluster import Cluster
 from support.fraud_budget import SETUP, CappedCall, minutes_used, use_minutes
+from support.growing_bills import DECEMBER, GrowingBillsTest
 from support.harness import ServerTest, avoid_midnight, eventually
+from support.leased_calls import LeasedCall
+from support.merging_sites import rows
 from support.phones import describe, locked
 from support.shifted_clock import DAY, HOUR, ShiftedClock
 
@@ -119,3 +122,18 @@ class TwoNodes(Cluster):
                 call.talk(1)
         self.assertEqual(sum(call.minutes for call in calls), 9)
         eventually(lambda: all("201" in locked(node) for node in nodes), 20, "both nodes have the lock")
+
+
+class LongStay(GrowingBillsTest):
+    def test_the_undo_of_a_priced_stay_across_two_months_restores_calls_and_minutes(self):
+        node = self.pbx()
+        node.ctl("phone", "201", "--label", "Ann")
+        node.ctl("phone", "201", "--remove", "--label", "Room 201")
+        for day in -9, -1, 1, 9:
+            self.advance_to(DECEMBER + day * DAY)
+            LeasedCall(node, "201").report(6000)
+        CappedCall(node, "201").talk(11)
+        self.check_out(node, "201", "--force")
+        self.assertEqual(minutes_used(node, "201"), 0)
+        node.ctl("check-out", "201", "--undo")
+        self.assertEqual(sorted(row["total"] for row in rows(node, "quotas toll-fraud")), [1, 12])
