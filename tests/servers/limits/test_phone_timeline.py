@@ -70,6 +70,16 @@ class Timeline(TimedTest):
             self.assertEqual((done.returncode, message in done.stderr), (code, True), done.stderr)
         self.assertEqual(bill(node), [("Ann", 1), ("Ben", 2), ("Cy", 4)])
 
+    def test_a_removal_that_was_dated_too_early_is_undone_instead_of_repeated(self):
+        node = self.timed_node("pbx")
+        for phone, label, successor in ("201", (), FORMER), ("202", ("--label", "Ben"), "Ben"):
+            times = self.play(node, phone, "--label Ann", 1, 2, 4, f"--remove --since {{2}} {' '.join(label)}")
+            again = "phone", phone, "--remove", "--since", times[3], *label
+            self.assertIn("undo that removal", node.ctl(*again, check=False).stderr)
+            node.ctl("check-out", phone, "--undo")
+            node.ctl(*again)
+            self.assertEqual(bill(node, "--of", phone), [("Ann", 3), (successor, 4)])
+
     def test_a_bill_without_labels_names_the_part_of_a_user_who_left_earlier(self):
         node = self.timed_node("pbx")
         times = self.play(node, "201", "--label Ann", 1, 2)
