@@ -9,7 +9,7 @@ import {amountsList, chargeAmounts, chargeWarning, checkedOutText, paidFromCredi
 import {usersTable} from "./sheet_users.js";
 import {callsTable, correctionTables, fetchStatement, rangeOf, sheetHeading, timeFormat,
         unitOf} from "./statement_sheet.js";
-import {isCheckOut} from "./undo.js";
+import {findCheckOuts, isCheckOut} from "./undo.js";
 
 const REMOVAL_MS = 60 * 1000; // The steps of one removal take less time.
 
@@ -40,10 +40,13 @@ async function fetchBilled(choice, signal) {
 
 /**
  * Marks the correction and the reset by which each removal has cleared the total.
- * @param {import("./statement_sheet.js").Row[]} rows @param {import("./bill_minutes.js").Row[]} users
+ * @param {MonthStatement} statement @param {Phone} phone
  */
-function markRemovals(rows, users) {
-    for (const {removed_ms: removedMs} of users.flatMap(user => user.former_users || [])) {
+function markRemovals({rows, bill}, {stay}) {
+    // The bill names a removal only if the removed user has calls in the range.
+    const billed = (bill ? bill.users : []).flatMap(user => user.former_users || []).map(each => each.removed_ms);
+
+    for (const removedMs of [...billed, ...stay.removed ? [stay.since_ms] : []]) {
         const [first, second] = rows.filter(row => row.type !== "call" && row.time_ms >= removedMs);
         const cleared = first && isCheckOut(first.text || "") ? [first, second] : [first];
 
@@ -52,16 +55,31 @@ function markRemovals(rows, users) {
     }
 }
 
+/**
+ * Omits the check-outs and resets, which clear the phone's total, and so also the minutes of its other users.
+ * @param {import("./statement_sheet.js").Row[]} rows
+ */
+function withoutResets(rows) {
+    const checkOuts = findCheckOuts(rows.filter(row => row.type === "correction"));
+    /** @param {string} period */
+    const cleared = period => [...checkOuts].filter(row => row.period === period)
+        .reduce((sum, row) => sum + row.corrections, 0);
+
+    return rows.filter(row => row.type !== "reset" && !checkOuts.has(row))
+        .map(row => row.type === "total" ? {...row, corrections: row.corrections - cleared(row.period)} : row);
+}
+
 /** @param {Choice} choice @param {AbortSignal} signal @returns {Promise<MonthStatement>} */
 export async function fetchMonth(choice, signal) {
     const statement = {...await fetchStatement(choice, signal), bill: undefined};
 
+    if (choice.from && choice.name === MINUTES_QUOTA)
+        statement.rows = withoutResets(statement.rows);
     if (![MINUTES_QUOTA, PREPAID_QUOTA].includes(choice.name) || !mayHistory(MINUTES_QUOTA))
         return statement;
     const billed = await fetchBilled(choice, signal)
         .catch(error => ({failure: `The minutes to bill could not be read. ${error.message}`}));
 
-    markRemovals(statement.rows, billed.bill ? billed.bill.users : []);
     return {...statement, ...billed};
 }
 
@@ -94,6 +112,7 @@ export function monthSheet(statement, choice, phone, periodMenu) {
     const {name, period} = choice, {bill} = statement, times = timeFormat();
     const rows = rowsOfOnePeriod(statement.rows, period, periodMenu), unit = unitOf(name, rows, phone);
 
+    markRemovals(statement, phone);
     return element(
         "div", {className: "sheet"},
         sheetHeading(phone, name, statement, name !== MINUTES_QUOTA && bill && bill.to_bill > 0
