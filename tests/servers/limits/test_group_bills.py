@@ -2,13 +2,18 @@
 
 import json
 import shlex
+from datetime import datetime, timezone
 from urllib.parse import quote
 
 import pytest
 
+from support import corrected_calls
 from support.front_desk import FrontDesk
+from support.growing_bills import DECEMBER, GrowingBillsTest
 from support.http_api import token
 from support.itemized_calls import meter
+from support.leased_calls import LeasedCall
+from support.shifted_clock import DAY, HOUR
 
 
 @pytest.mark.sanitized
@@ -64,3 +69,45 @@ class Groups(FrontDesk):
                          [(2, None), (5, 4)])
         self.assertIn("4 of its prepaid minutes were a debt", self.ctl("bill"))
         self.assertNotIn("debt", self.http("GET", "bill", user="accounts")["total"])
+
+
+class OtherGroups(GrowingBillsTest):
+    def test_a_call_in_progress_or_reported_late_concerns_only_its_own_group(self):
+        node = self.pbx()
+        node.ctl("phone", "201", "--label", "Acme: Ann")
+        node.ctl("phone", "202", "--label", "Elm: Di")
+        self.advance_to(DECEMBER + 300)
+        call = LeasedCall(node, "201").renew(600)
+        self.assertEqual([node.ctl("bill", "--month", "last", "--label", label, check=False).returncode
+                          for label in ("Acme", "Elm")], [4, 0])
+        self.clock.elapse(60)
+        call.report(655)
+        node.ctl("phone", "201", "--label", "Elm: Bo")
+        self.assertEqual(["late" in self.http("GET", f"bill?month=this&label={label}") for label in ("Acme", "Elm")],
+                         [True, False])
+
+    def test_a_waived_call_stays_with_its_user(self):
+        node = self.pbx()
+        for label, seconds in ("Acme: Ann", 50), ("Elm: Di", 110):
+            node.ctl("phone", "201", "--label", label)
+            self.clock.elapse(HOUR)
+            LeasedCall(node, "201").report(seconds)
+        corrected_calls.correct(node, f"{corrected_calls.calls(node)[0]['key']} --waive --reason goodwill")
+        self.assertEqual([corrected_calls.billed(node, f"--label {label}") for label in ("Acme", "Elm")],
+                         [[("201", 0, "waived")], [("201", 2, None)]])
+        row, = self.http("GET", "bill?labels=true")["rows"]
+        self.assertEqual((row["label"], "since_ms" in row), ("Elm: Di", True))
+
+    def test_the_stay_of_a_backdated_removal_names_both_users_if_it_has_calls_of_the_next(self):
+        node = self.pbx()
+        for phone in "201", "202":
+            node.ctl("phone", phone, "--label", "Acme: Ann")
+            self.clock.elapse(HOUR)
+            LeasedCall(node, phone).report(50)
+        self.clock.elapse(2 * DAY)
+        LeasedCall(node, "201").report(50)
+        self.clock.elapse(HOUR)
+        left = f"{datetime.fromtimestamp(self.clock.now() - DAY, timezone.utc):%Y-%m-%d %H:%M}"
+        for phone, label in ("201", "Acme: Ann / Elm: Di"), ("202", "Acme: Ann"):
+            node.ctl("phone", phone, "--remove", "--label", "Elm: Di", "--since", left)
+            self.assertIn(f"label        {label}\n", node.ctl("bill", "--of", phone, "--stay", "last").stdout)
