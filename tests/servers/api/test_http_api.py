@@ -82,13 +82,16 @@ PHONE_OPERATIONS = [
     ("POST", "/v1/phone/check-out?phone=201", "minutes", "read write history"),
     ("POST", "/v1/phone/check-out/undo?phone=201", "minutes", "read write history correct"),
     ("POST", "/v1/phone/remove?phone=209&force=true", "minutes phone-labels", "read write history"),
-    ("POST", "/v1/phone/label/correct?phone=201&former_label=Bne", "phone-labels", "read write"),
+    ("POST", "/v1/phone/label/correct?phone=203&former_label=Bne", "phone-labels", "read write"),
     ("GET", "/v1/phone/stays?phone=201", "minutes", "read history"),
     ("GET", "/v1/bill", "minutes", "read history"),
     ("GET", "/v1/prices", "route-prices", "read"),
     ("PUT", "/v1/prices?route=abroad&price=1&currency=EUR", "route-prices", "read write"),
     ("DELETE", "/v1/prices?route=abroad&preview=true", "route-prices", "read write"),
     ("GET", "/v1/statements/{name}?of=201&stay=this", "minutes", "read history"),
+    ("POST", "/v1/calls?phone=203&answered=2026-01-02T12:00&seconds=5", "TALLY_call", "write"),
+    ("PUT", "/v1/calls/{key}?waive=true", "TALLY_call", "write"),
+    ("DELETE", "/v1/calls/{key}", "TALLY_call", "write"),
 ]
 RIGHTS = ("count", "read", "write", "history", "correct")
 
@@ -326,13 +329,17 @@ class Access(ApiTest):
             tokens += token(f"no-{right}", **{r: "*" for r in RIGHTS if r != right})
         for number, (_, _, name, rights) in enumerate(PHONE_OPERATIONS):
             tokens += token(f"for-{number}", **dict.fromkeys(rights.split(), name))
-        self.start(tokens)
+        node = self.start(tokens)
+        for label in "Bne", "Ben":
+            node.ctl("phone", "203", "--label", label)
+        added = json.loads(node.ctl(*"--json call --add --of 203 --answered 2026-01-01 --seconds 5".split()).stdout)
         for number, (method, template, name, rights) in enumerate(PHONE_OPERATIONS):
             if number % 8 == 7:
                 self.reload(tokens)  # A new API process has seen no failed logins.
+            path = template.format(name=name, key=added["key"])
             refused = ["other", *(f"no-{right}" for right in rights.split())]
             for user, code in ({"nobody": 401} | dict.fromkeys(refused, 403) | {f"for-{number}": 200}).items():
-                self.ask(code, method, template.format(name=name), secret=f"secret-of-{user}", key="1")
+                self.ask(code, method, path, secret=f"secret-of-{user}", key="1")
         self.assert_described()
 
     def test_the_right_on_nodes_is_no_or_read(self):

@@ -39,7 +39,8 @@ class Users(ApiTest):
         self.assertEqual(offered, {"getToken", "correct", "lockPhone", "unlockPhone", "setAllowance", "clearAllowance",
                                    "changeBalance", "checkOut", "undoCheckOut", "removePhone", "setPrice",
                                    "undoPrice", "correctLabel", "putNote", "deleteNote", "putNotes", "putNoteOfKey",
-                                   "deleteNoteOfKey", "resetQuota", "resetQuotaOfKey", "closeVote"})
+                                   "deleteNoteOfKey", "resetQuota", "resetQuotaOfKey", "closeVote", "addCall",
+                                   "correctCall", "undoCall"})
 
     def test_the_name_is_one_word_of_limited_length_and_comes_only_from_the_header(self):
         names = [self.ask_as(user, 200, "GET", "/v1/token")["name"] for user in ("", "J\xf6rg M: undo", "x" * 200)]

@@ -316,7 +316,9 @@ OTHER_COMMAND_OPTIONS = {
              "extra-keys date-order prepend keys max-delete sheet encoding",
     "peers": "format", "restore": "key new-key skip counter", "retire": "undo reason", "set": "reason",
     "gaps": "dismiss format",
-    "credit": "minutes take-back id reason force", "top-up": "minutes calls take-back id reason force",
+    "call": "seconds to waive undo reason force add of answered route number cdr id name per for unit",
+    "credit": "minutes take-back id reason force name answered",
+    "top-up": "minutes calls take-back id reason force",
     "status": "verbose", "token": "lan role address", "top": "", "verify": "", "version": "", "votes": "format",
     "watch": "from limit events run"}
 OTHER_ROUTES = {"GET /v1/reports/{name}", "GET /v1/events", "GET /v1/usage", "POST /v1/corrections/{name}",
@@ -326,6 +328,7 @@ OTHER_ROUTES = {"GET /v1/reports/{name}", "GET /v1/events", "GET /v1/usage", "PO
                 "DELETE /v1/phone/allowances/{name}", "POST /v1/phone/check-out", "POST /v1/phone/check-out/undo",
                 "GET /v1/bill", "POST /v1/phone/remove", "GET /v1/prices", "PUT /v1/prices", "DELETE /v1/prices",
                 "POST /v1/phone/balances/{name}", "POST /v1/phone/label/correct", "GET /v1/operations/{id}",
+                "POST /v1/calls", "PUT /v1/calls", "DELETE /v1/calls",
                 "POST /v1/keys", "POST /v1/imports/{name}", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}
 
 

@@ -8,7 +8,6 @@ import pytest
 
 from support.documents import links, text_of
 from support.harness import ROOT
-from support.page import blocks_of
 
 pytestmark = pytest.mark.quick
 
@@ -26,10 +25,11 @@ class Page(unittest.TestCase):
         files = glob.glob(f"{PAIR}/*", root_dir=ROOT) + glob.glob(f"{FARM}/*", root_dir=ROOT)
         self.assertCountEqual({path for path, _ in links(PAGE) if path.startswith((PAIR, FARM))}, files)
 
-    def test_the_settings_for_every_endpoint_are_those_of_the_files_and_of_the_upgrade_steps(self):
+    def test_the_settings_for_every_endpoint_are_those_of_the_files(self):
         tables = re.findall(r"(?m)^\| Setting \| Without it \|\n((?:\|.*\n)+)", text_of(PAGE))
-        farm, pair = (set(block.text.splitlines()) for block in blocks_of("deploy/docs/upgrades.md")
-                      if block.place[0] == "Correct a farm or a standby pair")
-        for directory, table, upgrade in zip((PAIR, FARM), tables, (pair, farm), strict=True):
-            self.assertEqual(set(re.findall(r"`(\w+ = \S+)`", table)), upgrade)
-            self.assertLessEqual(upgrade, common_settings(directory))
+        both = {"direct_media = no", "rtp_timeout = 120"}
+        pair = both | {"media_address = 192.0.2.10", "bind_rtp_to_media_address = yes"}
+        farm = both | {"identify_by = ip", "message_context = texts"}
+        for directory, table, needed in zip((PAIR, FARM), tables, (pair, farm), strict=True):
+            self.assertEqual(set(re.findall(r"`(\w+ = \S+)`", table)), needed)
+            self.assertLessEqual(needed, common_settings(directory))

@@ -495,8 +495,9 @@ class Json(Cluster):
         self.printed[stopped] |= self.printed[running] & set(self.told[stopped])
         node.stop()
         self.ask(stopped, node, "status")
-        for title, told in self.told.items():
-            self.assertEqual(set(told) - self.printed[title], set(), f"{title}: members that no command prints")
+        unprinted = [f"{title}: {name}" for title, told in self.told.items()
+                     for name in told.keys() - self.printed[title]]
+        self.assertFalse(unprinted, "members that no command prints")
 
 
 if __name__ == "__main__":
