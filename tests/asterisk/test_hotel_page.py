@@ -88,7 +88,7 @@ class HotelPage(DocumentedPbxTest):
         self.assertRegex(self.shell.run("tallyctl check-out 201"), r"(?s)0 prepaid, 3 to bill.*charge +0.54 EUR")
         self.assertRegex(self.shell.run("tallyctl check-out 203"), r"(?s)1 prepaid, 0 to bill.*a credit of 29")
         bill = self.shell.run("tallyctl bill --of 201 --stay last --prices")
-        self.assertEqual(re.findall(r"(?m)^call .* (0\d+) .* ([\d.]+) +EUR$", bill),
+        self.assertEqual(re.findall(r"(?m)^call .* (0\d+) .* ([\d.]+) +EUR\b", bill),
                          [(BERLIN_WITH_CODE, "0.02"), (BERLIN, "0.02"), (LONDON, "0.50")])
         self.assertEqual(self.shell.run("tallyctl bill --of 203 --stay last").count(LONDON), 1)
         self.end_month()

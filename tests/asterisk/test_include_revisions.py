@@ -125,8 +125,8 @@ class OnFreepbx(Supported, RevisionTest):
         self.assertRegex(self.findings("versions"), f"^FAIL the loaded {name} is older than 0.12.0.*$")
 
     def test_with_an_old_base_file_doctor_fails_status_warns_and_calls_connect(self):
-        for version, unpaid in ("0.2.0", OK), ("0.3.0", OK), ("0.4.0", OK), ("0.5.0", OK), ("0.11.0", FORBIDDEN):
-            self.assertReported((released(commit=TOO_OLD[version]), FREEPBX_INCLUDE), BASE_INCLUDE, unpaid)
+        for version in "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.11.0":
+            self.assertReported((released(commit=TOO_OLD[version]), FREEPBX_INCLUDE), BASE_INCLUDE, FORBIDDEN)
             # In the macros of FreePBX 16, the guard for tally-request cannot send its warning.
             if (version, self.release) != ("0.2.0", 16):
                 self.wait_warning("extensions_tally.conf is older than")

@@ -138,7 +138,7 @@ class Ledger(Cluster):
         for office in self.offices:
             office.wait_idle()
             self.assertEqual(office.log_lines("Tally has not confirmed") + office.log_lines("not counted"), [])
-        self.assertTrue(any(office.log_lines("/count': Connection refused") for office in self.offices),
+        self.assertTrue(any(office.log_lines("/@report': Connection refused") for office in self.offices),
                         "no call ended while its node was down")
         self.wait_same(nodes)
 

@@ -36,6 +36,6 @@ class OfficePage(DocumentedPbxTest):
         self.talk("202", BERLIN)
         self.end_month()
         _, calls = page.follow("5. Bill the month")
-        self.assertEqual(re.findall(r"(?m)^call .* ([\d.]+) +EUR$", calls), ["0.50", "0.02"])
+        self.assertEqual(re.findall(r"(?m)^call .* ([\d.]+) +EUR\b", calls), ["0.50", "0.02"])
         self.assertRegex(Path(self.shell.folder, "bill.csv").read_text(encoding="utf-16"), r"201.*Anna Weber")
         self.assertIsNone(page.next())

@@ -235,7 +235,7 @@ class OnFreepbx(Shared, RulesTest):
         self.assertEqual([self.outcome("101", "41102"), self.outcome("sim7", "41101")], [NEUTRAL, NEUTRAL])
 
     def test_hacked_phone_that_is_forwarded_abroad_and_called_thirty_times_has_no_call_after_a_minute(self):
-        self.use(**ALL_RULES)
+        self.use(**ALL_RULES | {"TALLY_FRAUD_CAP": "10,for=1h,route=3"})
         self.ami.cli(f"database put CF 101 {ABROAD}")
         # This call was answered before the lock, so only a later request of its guard can end it.
         self.office.direct("101", HOME)

@@ -145,7 +145,9 @@ class PhonePage(RulesTest, ConsoleTest, FullDiskTest):
 
         start = len(self.office.pbx.flush_log())
         waiting = self.office["101"].call(number_on(0))
-        eventually(lambda: '"0.5")' in self.office.pbx.flush_log()[start:], 30, "the call waits for the slot")
+        # The request sets its timeout, and each wait for the slot extends that.
+        eventually(lambda: self.office.pbx.flush_log()[start:].count("Channel will hangup") > 1, 30,
+                   "the call waits for the slot")
         first.hang_up()
         # On a busy machine, the wait can end before the slot is free.
         refusals = 1 if waiting.result() == OK else 2

@@ -111,7 +111,7 @@ class Shared:
                          [UNAVAILABLE] * 3)
         calls = [self.office.forwarded("104", number_on(0)), self.office.direct("105", number_on(0))]
         log = self.office.pbx.flush_log()[self.log_start:]
-        self.assertEqual(set(re.findall(r"minutes,of=([\w-]+),per=month,max=(\d+)", log)),
+        self.assertEqual(set(re.findall(r"minutes~of=([\w-]+)~per=month\\,!soft-max=(\d+)", log)),
                          {("b-104", "77"), ("b-105", "88")})
         locks = re.search(r"_TALLY_LOCK=(b-104&b-201[^)~]*)", log)[1]
         self.assertEqual(set(filter(None, locks.split("&"))), {"b-104", "b-201"})

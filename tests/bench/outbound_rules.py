@@ -85,9 +85,10 @@ def measure(office: MeteredOffice) -> dict[str, float]:
     hang_up_all(office, connect_all(office))
     used = cpu_seconds([office.pbx.pid]) - used
     office.pbx.flush_events()
-    steps = [event["Application"] for event in office.ami.find("Newexten")
-             if event["Context"] not in ("tally-watch", "sentinel")]
-    costs = {CPU: 1000 * used, STEPS: len(steps), REQUESTS: steps.count("AGI")}
+    steps = [event for event in office.ami.find("Newexten") if event["Context"] not in ("tally-watch", "sentinel")]
+    # The request that reports a call is no step. It follows the step `await`.
+    requests = sum(step["Application"] == "AGI" or step["Extension"] == "await" for step in steps)
+    costs = {CPU: 1000 * used, STEPS: len(steps), REQUESTS: requests}
     return {name: cost / len(PHONES) for name, cost in costs.items()}
 
 
