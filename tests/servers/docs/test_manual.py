@@ -21,9 +21,12 @@ from support.harness import (AGICALL, BIN, ROOT, TALLYCTL, TALLYD, ServerTest, c
                              setting_tables)
 from support.http_api import api_settings, make_certificate
 from support.joined_cluster import JoiningNode
+from support.leased_calls import MINUTES, PREPAID, LeasedCall
 from support.limit_callers import LimitCall
 from support.phones import dial_out
+from support.shifted_clock import DAY, HOUR, ShiftedClock
 from support.state_files import doubled, flip
+from support.timed_nodes import NOVEMBER, TimedNode
 
 PAGES = ("agicall.1", "tally-agi.1", "tally.conf.5", "tallyctl-json.5", "tallyctl.8", "tallyd.8")
 
@@ -316,6 +319,8 @@ class Json(Cluster):
         with open(os.path.join(self.folder, "notes.csv"), "w", encoding="utf-8") as file:
             file.write("anna,202\nbob,\n")
         self.ask("notes --import", node, "notes", "agent", "--import", file.name, "--keys=as-is")
+        Path(file.name).write_text("anna,202\n", encoding="ascii")
+        node.ctl("notes", "deputy", "--import", file.name, "--keys=as-is", "--yes")
         self.first_lines("watch --notes", node, "watch", "--notes", "agent", until="of")
         self.ask("log --notes", node, "log", "--notes")
         self.first_lines("log --notes", node, "log", "--notes", "--follow", until="position")
@@ -418,6 +423,40 @@ class Json(Cluster):
                         "statement minutes --of 310", "call --add --of 311 --answered 2026-01-01 --seconds 5"):
             self.ask(command.split()[0], node, *command.split())
 
+    def ask_for_changed_bills(self):
+        """Of a room whose calls are estimated, arrive after its check-out, or are corrected then."""
+        node = TimedNode(os.path.join(self.folder, "hotel"), "hotel", "127.0.0.1", free_port(4),
+                         "[etcd]\nendpoint = none")
+        node.write_conf()
+        clock = ShiftedClock(node, NOVEMBER + DAY)
+        self.nodes.append(node.start())
+        node.ctl("credit", "201", "--minutes", "1", "--force")
+        for label, seconds in ("Acme: Ann", 600), ("Elm: Ben", 60):
+            for phone in "201", "202":
+                node.ctl("phone", phone, "--label", label)
+            clock.elapse(HOUR)
+            LeasedCall(node, "201", MINUTES, PREPAID).report(120)
+            LeasedCall(node, "202").report(seconds)
+            node.ctl("count", "prepaid", "--of", "202", "--by", "6")  # It exceeds Ben's call, so 202 cannot be split.
+            clock.elapse(HOUR)
+        LeasedCall(node, "201").renew(170)
+        clock.elapse(HOUR)
+        eventually(lambda: node.ctl("check-out", "201", check=False).returncode == 0, 30, "the lease has ended")
+        clock.elapse(HOUR)
+        LeasedCall(node, "201").report(60, ago=HOUR + 600)
+        for command in ("stays 201", "statement minutes --of 201", "bill --labels", "bill --by call",
+                        "bill --by label"):
+            self.ask(command.split()[0], node, *command.split())
+        key = json.loads(node.ctl("--json", "statement", "minutes", "--of", "201").stdout.splitlines()[0])["key"]
+        self.ask("call", node, "call", key, "--waive")
+        node.ctl("credit", "203", "--minutes", "5", "--force")
+        for listed, term in ("203", "yes"), ("204", "no"):
+            dial_out(node, "203", {"MONTHLY_MINUTES": "9", "MONTHLY_CALLS": "9", "PREPAID": listed})
+            wait_for_terms(node, "203", prepaid=term)
+            self.ask("phone", node, "phone", "203")
+        node.ctl("count", "toll-fraud", "--of", "203", "--per", "day")
+        self.ask("phone", node, "phone", "203")
+
     def ask_for_gaps(self):
         node = JoiningNode(os.path.join(self.folder, "crashed"), "pbx", "127.0.0.1", free_port(4))
         self.nodes.append(node)
@@ -446,7 +485,7 @@ class Json(Cluster):
         """Of nodes that tallyctl cluster has joined."""
         port = free_port(4)
         first, second = (JoiningNode(os.path.join(self.folder, f"joins-{i}"), f"j{i}", f"127.0.0.{i}", port,
-                                more="[etcd]\nendpoint = none") for i in (1, 2))
+                                     more="[etcd]\nendpoint = none") for i in (1, 2))
         self.nodes += [first.start(), second.start()]
         said = first.ctl("--json", "cluster", "invite", "--no-install").stdout
         self.take("cluster invite", said)
@@ -476,6 +515,7 @@ class Json(Cluster):
         self.ask_for_counters(node)
         self.ask_for_prices(node)
         self.ask_for_corrections(node)
+        self.ask_for_changed_bills()
         self.ask_for_gaps()
         self.ask_for_files(node)
         foreign = "1-0000000000000000"
