@@ -66,7 +66,7 @@ class ReleasedNodesTest(ServerTest):
         node.node_settings = "country = 49"
         node.write_conf()
         node.host = self.net.hosts[0]
-        StoppedClock(node, calendar.timegm(self.now))
+        node.clock = StoppedClock(node, calendar.timegm(self.now))
         self.nodes.append(node)
         return node
 

@@ -93,6 +93,7 @@ class ReleasedPrices(ReleasedNodesTest):
         self.assertEqual(self.rows(lodge, "bill --month 2026-01 --prices --labels", "of", "label", "charge")[1][:3],
                          [("202", anna, "0.80"), ("202", "Ada Byron", "3.20"), ("204", temp, "0.30")])
         self.assertEqual(self.rows(lodge, "stays 204", "to_bill", "removed_ms"), (0, [(0, None), (3, second_ms)]))
+        lodge.clock.set(lodge.clock.now + 30)  # After an outage, check-outs wait for late reports.
         lodge.ctl("check-out", "202")
         calls = self.rows(lodge, "statement minutes --of 202 --month 2026-01 --labels", "type", "label")[1]
         self.assertEqual({label for kind, label in calls if kind == "call"}, {anna, "Ada Byron"})

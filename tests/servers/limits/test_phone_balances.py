@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.cluster import Cluster
+from support.faulty import FAULTY, Orders
 from support.front_desk import BOSS, FrontDesk
 from support.harness import BIN, avoid_midnight, call, eventually, free_port
 from support.http_api import api_settings, request, token, wait_serving
@@ -93,22 +94,23 @@ class Balances(FrontDesk):
         self.assertIn("201 has 504 minutes left", self.ctl("top-up 201 --minutes 5"))
 
     def test_an_interrupted_command_prints_the_id_with_which_its_retry_counts_once(self):
-        def catches_interrupt():
-            with open(f"/proc/{command.pid}/status", encoding="ascii") as status:
-                return int(re.search(r"SigCgt:\s*(\w+)", status.read())[1], 16) >> (signal.SIGINT - 1) & 1
-
+        self.server.stop()
+        orders = Orders(os.path.join(self.folder, "orders"))
+        self.server.env = os.environ | {"LD_PRELOAD": os.path.abspath(FAULTY), "FAULTY": orders.path}
+        self.server.start()
         self.ctl("phone 203 --label Room")
-        state = self.server.state_pid()
-        os.kill(state, signal.SIGSTOP)
+        orders.fail("fdatasync", error=-signal.SIGSTOP)
         try:
             command = subprocess.Popen([f"{BIN}/tallyctl", "-d", self.server.state, "credit", "203", "--minutes", "30"],
                                        stderr=subprocess.PIPE, text=True,
                                        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
-            eventually(catches_interrupt, 20, "tallyctl is about to send its request")
+            eventually(lambda: orders.left("fdatasync") == 0, 20, "the node has written the payment, and hangs")
             command.send_signal(signal.SIGINT)
             advice = command.communicate(timeout=20)[1]
         finally:
-            os.kill(state, signal.SIGCONT)
+            self.server.kill()
+        self.server.start()
+        wait_serving(self.port)
         self.assertEqual(command.returncode, -signal.SIGINT)
         for _ in range(2):
             self.ctl("credit 203 --minutes 30 " + re.search(r"--id [0-9a-f]{32}", advice)[0])
