@@ -76,8 +76,9 @@ class Session(stateful.RuleBasedStateMachine):
         self.counted = []  # The counts that have an id.
         self.ids = (f"order-{number}" for number in itertools.count())
         # In this time zone it is just after noon, so no calendar period ends during the history.
-        east = (12 * 3600 + 120 - int(time.time())) % 86400 // 60
-        self.node.env = {**os.environ, "TZ": f"TST-{east // 60}:{east % 60:02}"}
+        # Exports have its offset, which an import accepts only within the range of real zones.
+        east = (12 * 3600 + 120 - int(time.time()) % 86400) // 60
+        self.node.env = {**os.environ, "TZ": f"TST{'-' if east > 0 else '+'}{abs(east) // 60}:{abs(east) % 60:02}"}
 
     def start(self, country):
         self.model = Model(country)
