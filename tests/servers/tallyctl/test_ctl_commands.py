@@ -64,7 +64,9 @@ class Commands(Cluster):
                     for line in done.stdout.splitlines() if json_too else ():
                         json.loads(line)
                     self.assertNotIn("\033", done.stdout + done.stderr)
-                    self.assertFalse(re.search(r"[\x00-\x09\x0b-\x1f\x7f]", done.stdout + done.stderr))
+                    # In the log, a tab precedes the author, so that no value can pass for one.
+                    text = re.sub(r"(?m)\t(?=by unix:\S+$)", " ", done.stdout) if name == "log" else done.stdout
+                    self.assertFalse(re.search(r"[\x00-\x09\x0b-\x1f\x7f]", text + done.stderr))
 
     def test_a_lone_node_running_and_stopped(self):
         node = self.node(scripts="").start()
