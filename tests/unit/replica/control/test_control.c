@@ -553,9 +553,10 @@ Test(control_count, a_group_may_count_and_read_and_nothing_else)
     expect("{\"do\": \"get\", \"name\": \"hits\"}", "{\"name\":\"hits\",\"total\":3}");
     expect("{\"do\": \"counters\"}",
            "{\"counters\":[{\"name\":\"hits\",\"total\":3}],\"more\":false}");
+    unsetenv("TZ");
     expect("{\"do\": \"status\"}",
            "{\"version\":\"" TALLY_VERSION "\",\"node\":\"one\",\"numbers\":\"FINAL\","
-           "\"joining\":false,\"full\":false}");
+           "\"joining\":false,\"full\":false,\"settings\":{\"tz\":null}}");
     for (size_t i = 0; i < sizeof not_theirs / sizeof not_theirs[0]; i++) {
         snprintf(request, sizeof request, "{\"do\": \"%s\"}", not_theirs[i]);
         reply = answer(request);

@@ -33,6 +33,11 @@ enum ctl_exit ctl_request(struct ctl *c, json_t *request, json_t **response)
     return CTL_UNREACHABLE;
 }
 
+enum ctl_exit ctl_status(struct ctl *c, json_t **status)
+{
+    return ctl_request(c, NULL, status);
+}
+
 json_t *ctl_plain_request(const char *what)
 {
     return json_string(what);
