@@ -31,7 +31,7 @@ struct msg_request phone_lock_set(struct msg_text phone, unsigned country,
     struct msg_request request = phone_lock_read(phone, country);
 
     request.verb = VERB_COUNT;
-    request.amount = bound;
+    request.amount = (int32_t)bound;
     request.max_kind = MAX_HARD;
     request.max = bound;
     return request;

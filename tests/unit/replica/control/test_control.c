@@ -1,6 +1,7 @@
 /* tests/unit/replica/control/test_control.c: what the state process answers to tallyctl. */
 #include <criterion/criterion.h>
 #include <jansson.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 
 #include "replica/control/control.h"
