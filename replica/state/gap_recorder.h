@@ -22,6 +22,7 @@ struct gap_recorder {
     uint64_t backup_ms;
     uint64_t restored_ms; /* the end of the last gap that a restore has left, or 0 */
     uint64_t resumed_ms;  /* the end of the last long outage, or 0 */
+    bool has_backlog;     /* GAP_STAMP_BACKLOG exists */
     bool failed;          /* a change waits for the next heartbeat */
     uint64_t beat_ms;     /* the wall clock at the last heartbeat; 0 if one is due */
 };

@@ -214,9 +214,10 @@ class FetchTest(ServerTest):
         compare(sum(row["amount"] for row in rows), sum(minutes for _, minutes in expected), report.stderr)
         statement, rows = read("statement", "minutes", "--of", ROOM)
         calls = sorted((row["call_id"], row["amount"]) for row in rows if row["type"] == "call")
-        self.assertEqual(calls, sorted(set(expected) & set(calls)) if statement.returncode else expected,
-                         statement.stderr)
-        return Bill(max(report.returncode, statement.returncode), calls, " ".join(report.stderr.split()))
+        # Only the statement waits for Asterisk's backlog, and the ledger has no call in that.
+        code = report.returncode if "just resumed" in statement.stderr else statement.returncode
+        self.assertEqual(calls, sorted(set(expected) & set(calls)) if code else expected, statement.stderr)
+        return Bill(max(report.returncode, code), calls, " ".join(report.stderr.split()))
 
     def assert_complete(self, where: FetchingNode | str, since: int = NOVEMBER) -> None:
         bill = self.bill(where, since)

@@ -56,6 +56,8 @@ bool gap_is_set_aside_from(const struct gap *gap, const struct gap_list *list);
 #define GAP_STAMP_UPDATED  IPC_FOLDER "/updated"
 /* Exists while a running node waits for the gaps of a peer, or cannot store them. */
 #define GAP_STAMP_ARRIVING IPC_FOLDER "/gaps-arriving"
+/* When the last outage began. It exists while the node awaits Asterisk's backlog of that outage. */
+#define GAP_STAMP_BACKLOG  IPC_FOLDER "/backlog"
 
 /* Returns a Unix time in milliseconds, or 0 if the file is missing. */
 uint64_t gap_stamp_read(const char *path);

@@ -4,6 +4,7 @@ struct collector {
     struct statement statement;
     size_t max_items;    /* 0 for no limit */
     uint64_t running_ms; /* when a call that is in progress was answered, or 0 */
+    bool has_estimate;
 };
 
 static bool has_too_many(const struct collector *c)
@@ -15,6 +16,7 @@ static bool collect(void *arg, const struct event *event)
 {
     struct collector *c = arg;
 
+    c->has_estimate |= event->is_estimate;
     if (event->is_running)
         c->running_ms = event->counted_ms;
     return has_too_many(c) || statement_add(&c->statement, event);
@@ -38,6 +40,9 @@ enum err statement_query_run(const struct report_options *options,
     if (err == ERR_OK && range->has_until)
         err = completeness_add_running_call(&result->report.completeness, node,
                                             range->until_ms, c.running_ms);
+    if (err == ERR_OK && range->has_until)
+        err = completeness_add_backlog(&result->report.completeness, node,
+                                       range->until_ms, c.has_estimate);
     result->statement = c.statement;
     result->report.too_many_rows |= has_too_many(&c);
     return err;

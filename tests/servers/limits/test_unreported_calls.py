@@ -124,6 +124,35 @@ class MonthEnd(GrowingBillsTest):
         copy = run(TALLYCTL, "-d", backup, "bill", "--month", "last", check=False, env=node.env)
         self.assertEqual((copy.returncode, copy.stderr.count("is still in progress")), (4, 1))
 
+    def test_a_bill_that_has_ended_exits_with_4_until_asterisk_can_have_reported_an_outage(self):
+        node = self.pbx()
+        self.advance_to(DECEMBER - 60)
+        call = LeasedCall(node, "201").renew(600)
+        node.kill()
+        self.advance_to(DECEMBER + HOUR)
+        node.start()
+        for command in "bill", "bill --of 202", "statement minutes":  # The node may not know a call of 202 yet.
+            ended = node.ctl(*command.split(), "--month", "last", check=False)
+            self.assertEqual((ended.returncode, ended.stderr.count("just resumed from an outage")), (4, 1))
+        self.assertTrue(self.http("GET", "bill?month=last")["incomplete"])
+        for month in "this", "2037-10":
+            node.ctl("bill", "--month", month)
+
+        call.renew(660 + HOUR)
+        self.clock.elapse(30)
+        eventually(lambda: node.ctl("bill", "--of", "202", "--month", "last", check=False).returncode == 0)
+        self.assertEqual(listed_calls(node, "--month", "last"), [("201", 0, "in_progress")])
+
+    def test_a_call_that_outlasts_the_month_is_awaited_after_an_outage_of_the_next(self):
+        node = self.pbx()
+        self.advance_to(DECEMBER + 120)
+        LeasedCall(node, "201").renew(600)
+        node.kill()
+        self.clock.elapse(300)
+        self.assertEqual(node.start().ctl("bill", "--month", "last", check=False).returncode, 4)
+        self.clock.elapse(30)
+        eventually(lambda: node.ctl("bill", "--month", "last", check=False).returncode == 0)
+
     def test_the_answer_decides_the_month_the_user_and_the_price_of_a_late_report(self):
         node = self.pbx()
         self.advance_to(DECEMBER - 2 * HOUR)
