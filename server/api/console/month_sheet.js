@@ -95,7 +95,7 @@ export function monthSummary(statement, {name}, phone) {
     const amounts = !bill ? [] : [
         ...bill.minutes !== bill.to_bill ? [["Used", bill.minutes]] : [],
         ...paidFromCredit(bill) ? [["Paid from credit", paidFromCredit(bill)]] : [],
-        ...bill.debt ? [["Debt at check-out", bill.debt]] : [], ["To bill", bill.to_bill]];
+        ...bill.debt ? [["Debt", bill.debt]] : [], ["To bill", bill.to_bill]];
 
     return [element("p", {className: "banner"}, warnings.filter(Boolean).join(" ")),
             chargeWarning(statement, bill || {}),

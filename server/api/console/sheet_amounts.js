@@ -25,7 +25,7 @@ export function debtText(rows) {
     const minutes = rows.reduce((sum, row) => sum + (row.debt || 0), 0);
 
     return minutes === 0 ? "" : `Calls have exceeded their credit by ${plural(minutes, "minute")}. ` +
-        "That debt was due at check-out, in addition to the minutes to bill.";
+        "That debt is due at check-out, in addition to the minutes to bill.";
 }
 
 /** Returns the charge as an item of amountsList(), or no item if there is nothing to charge. @param {Sums} sums */

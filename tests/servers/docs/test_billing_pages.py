@@ -37,6 +37,7 @@ class BillingPages(TimedTest):
 
     def test_reports(self):
         pbx = self.pbx
+        pbx.ctl("credit", "201", "--minutes", "4", "--force")
         for minutes, call_id, quotas in ((4, "[abroad]1793728800.17", ("minutes,per=month", "prepaid")),
                                          (8, "[abroad]1793815200.52", ("minutes,per=month",)),
                                          (30, "[national]1793901600.96", ("minutes,per=month",))):

@@ -12,7 +12,7 @@ from support.front_desk import FrontDesk
 from support.growing_bills import DECEMBER, GrowingBillsTest
 from support.http_api import token
 from support.itemized_calls import meter
-from support.leased_calls import LeasedCall
+from support.leased_calls import MINUTES, PREPAID, LeasedCall
 from support.shifted_clock import DAY, HOUR
 
 
@@ -69,6 +69,30 @@ class Groups(FrontDesk):
                          [(2, None), (5, 4)])
         self.assertIn("4 of its prepaid minutes were a debt", self.ctl("bill"))
         self.assertNotIn("debt", self.http("GET", "bill", user="accounts")["total"])
+
+
+class OpenDebts(GrowingBillsTest):
+    def assert_debts(self, node, **debts):
+        for month, debt in debts.items():
+            row = json.loads(node.ctl("--json", "bill", "--month", month).stdout.splitlines()[0])
+            self.assertEqual((row.get("debt"), self.http("GET", f"bill?month={month}")["total"].get("debt")),
+                             (debt, debt), month)
+
+    def test_a_debt_is_on_the_bill_of_its_month_until_it_is_paid(self):
+        node = self.pbx()
+        node.ctl("credit", "201", "--minutes", "30", "--force")
+        LeasedCall(node, "201", MINUTES, PREPAID).report(4 * 60)
+        self.assert_debts(node, this=None)
+        node.ctl("add", "prepaid", "29", "--of", "201", "--reason", "wrong room")
+        self.assert_debts(node, this=3)
+        self.advance_to(DECEMBER + 3 * DAY)
+        LeasedCall(node, "201", MINUTES, PREPAID).report(2 * 60)
+        LeasedCall(node, "201").report(7 * 60)
+        self.assert_debts(node, last=3, this=2)
+        node.ctl("credit", "201", "--minutes", "4", "--force")
+        self.assert_debts(node, last=None, this=1)
+        node.ctl("check-out", "201")
+        self.assert_debts(node, last=None, this=1)
 
 
 class OtherGroups(GrowingBillsTest):
