@@ -28,14 +28,57 @@ static json_t *apply(const struct phone_request *r, bool has_edit,
     return phone_request_write_edit(r, &write.request);
 }
 
+static bool had_label(const struct timeline *t, uint64_t ms, struct msg_text label)
+{
+    const struct msg_text had = timeline_label_at(t, ms);
+
+    return had.len == label.len && memcmp(had.bytes, label.bytes, had.len) == 0;
+}
+
+/* Returns true if a handover after `ms` replaces the one of a removal, whose user has left at left_ms. A
+ * later one does if `label` is the removed user's successor. */
+static bool moves_removal(const struct timeline *t, uint64_t left_ms, uint64_t ms,
+                          struct msg_text label)
+{
+    if (ms <= left_ms)
+        return ms < left_ms;
+    for (const struct timeline_mark *mark = t->mark; mark->ms < ms; mark++)
+        if (mark->ms > left_ms && !had_label(t, mark->ms, label))
+            return false;
+    return had_label(t, ms, label) && !had_label(t, left_ms, label);
+}
+
+/* Makes *write store the new time in the removal's note. Returns false if that is full. */
+static bool redate_removal(const struct phone_store *store, struct stay_note removal,
+                           uint64_t left_ms, struct phone_write *write)
+{
+    const struct msg_text old = phone_store_note(store, PHONE_NOTE_STAY);
+
+    removal.left_ms = left_ms;
+    removal = stay_note_parse(stay_note_format(&removal, write->value));
+    phone_store_remember(store, PHONE_NOTE_STAY, write);
+    write->request.old =
+        (struct msg_text){memcpy(write->old, old.bytes, old.len), old.len};
+    write->request.compares = write->request.late_provisional = true;
+    return removal.left_ms != 0;
+}
+
+/* The removal's note changes first, because the edits erase the boundary by which a retry finds it. */
 static json_t *hand_over(const struct phone_request *r, const struct timeline *t,
                          uint64_t since_ms, struct msg_text label)
 {
+    const struct stay_note last =
+        stay_note_parse(phone_store_note(&r->store, PHONE_NOTE_STAY));
     struct timeline_mark edit;
+    struct phone_write write;
     json_t *refusal;
 
     if (!phone_request_may_backdate(t, since_ms - 1, label, &refusal))
         return refusal;
+    if (last.removes && last.state == STAY_CLOSED &&
+        moves_removal(t, stay_note_left_ms(&last), since_ms - 1, label) &&
+        redate_removal(&r->store, last, since_ms - 1, &write))
+        return phone_request_write(r, &write.request);
     return apply(r, timeline_hand_over(t, since_ms - 1, label, &edit), &edit);
 }
 

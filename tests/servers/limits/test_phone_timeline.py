@@ -89,6 +89,24 @@ class Timeline(TimedTest):
         self.assertIn("former user's part of this bill is 1 of the 3 minutes", row["warning"])
         self.assertIn("is locked", node.ctl("lock", "201").stdout)
 
+    def test_a_removal_follows_the_handover_that_moves_it(self):
+        node = self.timed_node("pbx")
+        for phone, (steps, part) in enumerate((
+                (("--remove --label Ben", "--label Ben --since {2}"), 1),
+                (("--remove", "--label Ben --since {3}"), 3),
+                (("--remove --label Ben --since {2}", "--label Ben --since {3}"), 3),
+                (("--remove --label Ben --since {2}", 8, "--label Ben --since {6}", 16), 15),
+                (("--remove --since {2}", "--label Ben --since {3}"), 1)), 201):
+            with self.subTest(steps=steps):
+                phone, steps = str(phone), ("--label Ann", 1, 2, 4, *steps)
+                self.play(node, phone, *steps)
+                row = json.loads(node.ctl("--json", "bill", "--of", phone).stdout.splitlines()[0])
+                self.assertIn(f"former user's part of this bill is {part} of", row["warning"])
+                self.assertEqual(bill(node, "--of", phone)[0], ("Ann", part))
+                node.ctl("check-out", phone, "--undo")
+                self.assertEqual(bill(node, "--of", phone), [("Ann", row["to_bill"])] if phone != "205"
+                                 else [("Ann", 3), ("Ben", 4)])
+
     def test_a_correction_renames_any_number_of_shifts(self):
         node = self.timed_node("pbx")
         for name in ("Bne", "Ann") * 20:
