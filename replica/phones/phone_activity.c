@@ -72,7 +72,7 @@ bool phone_stay_is_empty(const struct phone_store *store, const struct stay_note
     for (enum term term = 0; term <= TERMS; term++) {
         const struct msg_request get = get_of(store, quota_at(term, &note->quota));
 
-        if (core_quota_changed_after(store->core, &get, &stay))
+        if (core_quota_used_after(store->core, &get, &stay))
             return false;
     }
     return true;

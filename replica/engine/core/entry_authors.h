@@ -18,5 +18,8 @@ uint64_t core_note_written_ms(const struct core *core, const struct msg_request 
  * It sees only records that are too recent to have been merged into a sum. */
 bool core_quota_changed_after(const struct core *core, const struct msg_request *get,
                               const struct msg_request *recall);
+/* Does the same, but ignores the reports of calls that were answered before then. */
+bool core_quota_used_after(const struct core *core, const struct msg_request *get,
+                           const struct msg_request *recall);
 
 #endif

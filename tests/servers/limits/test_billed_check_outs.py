@@ -90,6 +90,16 @@ class Billed(GrowingBillsTest):
         self.assertNotIn("warning", self.check_out(node, "201"))
         self.assertEqual(amounts(self.stay("201")["billed"]), (3, "0.30"))
 
+    def test_an_undo_warns_only_of_calls_that_were_answered_after_the_check_out(self):
+        node = self.pbx()
+        for phone, ago, warns in ("201", 2 * HOUR, False), ("202", 60, True):
+            LeasedCall(node, phone).report(120)
+            node.ctl("check-out", phone)
+            self.clock.elapse(HOUR)
+            LeasedCall(node, phone).report(60, ago=ago)
+            self.assertEqual("used after the check-out" in node.ctl("check-out", phone, "--undo").stderr, warns)
+        self.assertEqual(totals(node, "minutes"), {"201": 3, "202": 3})
+
     def test_the_last_release_reads_and_undoes_such_a_check_out(self):
         node = self.pbx()
         LeasedCall(node, "201").report(120)
