@@ -67,6 +67,10 @@ static void warn_of_earlier_stays(const struct stay *stay, bool with_minutes, ch
             say(text,
                 "Minutes that those calls took from this guest's credit: %" PRId64 ".",
                 stay->missed_credit);
+    } else if (with_minutes && stay->late_for_earlier > 0 && stay->restored_ms != 0) {
+        say(text,
+            "Minutes that earlier stays have gained since their check-outs: %" PRId64 ".",
+            stay->late_for_earlier);
     } else if (with_minutes && stay->late_for_earlier > 0) {
         say(text,
             "Calls of an earlier guest arrived after that check-out. They are not on this "
@@ -93,6 +97,10 @@ static void warn_of_amounts(const struct stay *stay, char *text)
             "Minutes that arrived after the check-out, and were not collected: %" PRId64
             ".",
             billed_check_out_not_collected(&check_out));
+    if (billed_check_out_not_collected(&check_out) > 0 && stay->has_restore)
+        say(text,
+            "If this check-out repeats one that a restore has lost, this guest has already "
+            "paid, and the calls after they left are the next guest's.");
 }
 
 static void warn_of_gaps(const struct stay *stay, char *text)
@@ -102,8 +110,11 @@ static void warn_of_gaps(const struct stay *stay, char *text)
     if (stay->restored_ms != 0)
         say(text,
             "The node was restored from a backup on %.19s. If this guest was there before, "
-            "the calls up to then are missing. To deal with it, run: tallyctl gaps.",
-            time_of(stay->restored_ms, time));
+            "their first calls are in the previous stay: add them to this bill.%s",
+            time_of(stay->restored_ms, time),
+            stay->is_incomplete
+                ? " The calls up to then are missing until you add them; run: tallyctl gaps."
+                : "");
     if (stay->completeness != NULL &&
         completeness_describe_dismissed(stay->completeness, stay->from_ms + 1,
                                         stay->until_ms, dismissed))

@@ -1,5 +1,7 @@
 """A check-out stores what it billed, and bills name whatever has changed since."""
 
+import re
+
 from support.growing_bills import DECEMBER, LEASE_S, GrowingBillsTest
 from support.harness import eventually
 from support.leased_calls import MINUTES, PREPAID, LeasedCall, listed_calls
@@ -7,16 +9,19 @@ from support.merging_sites import rows, totals
 from support.recorded_gaps import dismiss, gaps
 from support.releases import last_release_programs
 from support.shifted_clock import DAY, HOUR
+from support.timed_nodes import iso
 
 
 def amounts(part):
     return part["to_bill"], part["charge"]
 
 
-class Billed(GrowingBillsTest):
+class StaysTest(GrowingBillsTest):
     def stay(self, phone):
         return self.http("GET", f"phone/stays?phone={phone}&prices=true")["stays"][1]
 
+
+class Billed(StaysTest):
     def test_minutes_that_arrive_later_are_that_guests_and_not_collected(self):
         node = self.pbx()
         node.ctl("credit", "201", "--minutes", "30", "--force")
@@ -112,7 +117,7 @@ class Billed(GrowingBillsTest):
         self.assertEqual(totals(node, "minutes"), {"201": 2})
 
 
-class Outages(GrowingBillsTest):
+class Outages(StaysTest):
     def test_a_check_out_waits_30_seconds_for_the_backlog(self):
         node = self.pbx()
         node.stop()
@@ -144,6 +149,36 @@ class Outages(GrowingBillsTest):
             self.clock.elapse(HOUR)
             self.assertEqual("restored from a backup" in self.check_out(node, "301"), is_affected)
         self.assertEqual([stay["incomplete"] for stay in rows(node, "stays 301")], [False, False, True, True, False])
+
+    def test_each_remedy_for_a_lost_check_out_gives_the_next_guest_their_own_calls(self):
+        node = self.pbx()
+        LeasedCall(node, "301").report(180)
+        backup = node.back_up("--history", "yes")
+        left = self.clock.now() + HOUR  # The former guest has paid for 3 + 5 minutes by then.
+        self.clock.elapse(3 * HOUR)
+        node.stop()
+        node.restore(backup)
+        node.start()
+        gap, = eventually(lambda: gaps(node, "restore"))
+        self.clock.elapse(60)
+        self.check_out(node, "301")
+        self.clock.elapse(60)
+        repeated = self.clock.now()
+        for answered, minutes in (left - 600, 5), (left + HOUR, 40):
+            node.ctl("call", "--add", "--of", "301", "--answered", iso(answered), "--seconds", str(60 * minutes),
+                     "--route", "national", "--reason", "CDR")
+        dismiss(node, "restore")
+        self.clock.elapse(HOUR)
+        LeasedCall(node, "301").report(120)
+
+        self.assertIn("this guest has already paid", self.stay("301")["warning"])
+        printed = self.check_out(node, "301")
+        self.assertIn("are in the previous stay: add them to this bill", printed)
+        self.assertNotIn("reprint", printed)
+        command = re.search("tallyctl (bill --of PHONE [^.]*)", gap["remedy"])[1]
+        for word, value in ("PHONE", "301"), ("ARRIVAL", iso(left)), ("REPEAT", iso(repeated)):
+            command = command.replace(word, value)
+        self.assertEqual((rows(node, command)[-1]["to_bill"], self.stay("301")["to_bill"]), (40, 2))
 
     def test_a_bill_mentions_the_dismissed_gaps_of_its_range_in_one_line(self):
         node = self.pbx()

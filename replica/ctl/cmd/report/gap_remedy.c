@@ -23,6 +23,10 @@
     "--route ROUTE --reason TEXT. That refuses a call which the bill has, and a late report replaces " \
     "the added one. An added call is to bill, so take no credit for it. Give an estimated call its "   \
     "length with: tallyctl call KEY --seconds N"
+#define LOST_CHECK_OUTS                                                                                 \
+    ". If a guest has left since the backup, check the room out again, and ignore that bill: it mixes " \
+    "calls that are paid with the next guest's. Once you have added the calls, charge the next guest "  \
+    "for those from their arrival to that repeat: tallyctl bill --of PHONE --since ARRIVAL --until REPEAT"
 #define NOT_BILLED \
     "This gap does not affect bills. If you need the history of these names, read it from "
 
@@ -76,6 +80,7 @@ struct gap_remedy gap_remedy_of(const struct gap_entry *e)
             gap_entry_affects_bills(e)
                 ? "Find the calls of that time in the restored node's former state directory, "
                   "which may be on its former machine, or in Asterisk's CDRs" ADD_CALLS
+                      LOST_CHECK_OUTS
                 : NOT_BILLED "the restored node's former state directory",
             true};
     case SHORTFALL_UNMERGED:
