@@ -6,6 +6,7 @@ import re
 from support.cluster import Cluster
 from support.documents import text_of
 from support.harness import ServerTest, avoid_midnight, call, eventually
+from support.phones import dial_out
 
 SCRIPTS = """
 [script dated]
@@ -39,6 +40,13 @@ class Warnings(ServerTest):
         self.assertRegex(status.stdout, r"warning +argument 2 of script 'count'.*: ignored: .*\(3 times")
         self.assertEqual(node.log().count(": ignored: "), 1)
         self.assertNotIn("4930123456", status.stdout + node.log())
+
+    def test_a_setting_whose_valid_entries_apply_is_not_called_ignored(self):
+        node = self.node(scripts="").start()
+        self.assertEqual(dial_out(node, "201", {"MONTHLY_MINUTES": "201=0,202=8h"}), "no-minutes")
+        eventually(lambda: warnings(node))
+        status = " ".join(node.ctl("status", check=False).stdout.split())
+        self.assertEqual((status.count("has an invalid entry"), status.count("ignored")), (1, 0))
 
     def test_a_subroutine_can_raise_a_warning_of_printable_text(self):
         node = self.node(scripts="").start()
