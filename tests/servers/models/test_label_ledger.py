@@ -1,19 +1,46 @@
 """Random changes of labels at two nodes give each person and group the calls that a plain ledger gives them."""
 
+import csv
 import json
 import os
 import random
 from collections import Counter
 from pathlib import Path
 
+from support.browser import DESKTOP
 from support.call_reports import report
+from support.console import ENTER, ConsoleTest
+from support.harness import free_port
+from support.http_api import api_settings, request, token, wait_serving
 from support.shifted_clock import HOUR
 from support.timed_nodes import TimedTest, iso, wait_in_sync
 
 STEPS = "label import delete remove remove_late undo corrects rename since".split()
+SECRET = "secret-of-accounts"
 
 
-class Ledger(TimedTest):
+def group_sums(calls):
+    groups = Counter()
+    for call in calls:
+        groups[call["label"].partition(":")[0]] += call["minutes"]
+    return groups
+
+
+def calls_of(group, calls):
+    return [(call["label"], call["minutes"]) for call in calls if call["label"].partition(":")[0] == group]
+
+
+def amounts(rows):
+    return [(row.get("label", ""), int(row["minutes"])) for row in rows]
+
+
+class Ledger(TimedTest, ConsoleTest):
+    def site(self, name):
+        port = free_port()
+        node = self.timed_node(name, api_settings(port, token("accounts", read="*", history="*")))
+        node.api_port = port
+        return node
+
     def hire(self):
         self.hired += 1
         return f"{self.dice.choice(('Acme', 'Elm', 'Oak'))}: u{self.hired}"
@@ -76,23 +103,44 @@ class Ledger(TimedTest):
         return calls
 
     def assert_bills(self, node, calls):
-        def rows(kind, *options):
+        def printed(kind, *options):
             lines = node.ctl("--json", "bill", "--month", "this", "--labels", *options, check=False).stdout
-            return [(row.get("label", ""), row["minutes"]) for row in map(json.loads, lines.splitlines())
-                    if row["type"] == kind]
+            return amounts(row for row in map(json.loads, lines.splitlines()) if row["type"] == kind)
 
-        groups = Counter()
-        for call in calls:
-            groups[call["label"].partition(":")[0]] += call["minutes"]
-        self.assertEqual(dict(rows("group", "--by", "label")), groups)
+        def served(options):
+            return request(node.api_port, "GET", f"/v1/bill?month=this&{options}", secret=SECRET).json["rows"]
+
+        wait_serving(node.api_port)
+        groups = group_sums(calls)
+        self.assertEqual(dict(printed("group", "--by", "label")), groups)
+        self.assertEqual(dict(amounts(served("by=label"))), groups)
         for group in groups:
-            self.assertCountEqual(rows("call", "--by", "call", "--label", group),
-                                  [(call["label"], call["minutes"]) for call in calls
-                                   if call["label"].partition(":")[0] == group])
+            self.assertCountEqual(printed("call", "--by", "call", "--label", group), calls_of(group, calls))
+            self.assertCountEqual(amounts({**row, **call} for row in served(f"by=call&label={group}")
+                                          for call in row["calls"]), calls_of(group, calls))
+
+    def downloaded(self, options, title, button):
+        self.window.run("location.hash = arguments[0]", f"bill?month=2037-11&{options}")
+        self.wait_text("#bill", title)
+        return list(csv.DictReader(self.download(button).decode("utf-16").splitlines(), delimiter="\t"))
+
+    def assert_downloads(self, node, calls):
+        self.port = node.api_port
+        self.open(DESKTOP, fragment="bill?month=2037-11&by=label")
+        self.wait_text("#sign-in", "Sign in")
+        self.fill("#secret", SECRET + ENTER)
+        self.wait_text("#identity", "accounts")
+        groups = group_sums(calls)
+        self.assertEqual({row["group"]: int(row["minutes"])
+                          for row in self.downloaded("by=label", "Group", "#bill-download")},
+                         {group or "No label": minutes for group, minutes in groups.items()})
+        for group in groups:
+            rows = self.downloaded(f"group={group or ':'}", f"Bill: {group or 'No label'}", "#bill-download-calls")
+            self.assertCountEqual([(row.get("label", ""), int(row["amount"])) for row in rows], calls_of(group, calls))
 
     def test_both_nodes_agree_with_the_ledger_after_a_merge_and_a_restore(self):
         self.dice, self.hired = random.Random(int(os.environ.get("SEED", 1))), 0
-        office, branch = self.timed_node("office"), self.timed_node("branch")
+        office, branch = self.site("office"), self.site("branch")
         calls = [call for node, phone in ((office, "201"), (office, "202"), (branch, "301"), (branch, "302"))
                  for call in self.play(node, phone)]
         backup = office.back_up()
@@ -104,3 +152,4 @@ class Ledger(TimedTest):
         wait_in_sync(office, branch)
         for node in office, branch:
             self.assert_bills(node, calls)
+        self.assert_downloads(branch, calls)
