@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from support.date_index import wait_indexed
 from support.front_desk import FrontDesk
 from support.itemized_calls import meter
 from support.shifted_clock import DAY
@@ -134,6 +135,7 @@ class DamagedLog(TimedTest):
             talk(node, phone, 1)
         node.log_other_traffic(4000)
         node.ctl("checkpoint")  # Without one, every query reads the whole log.
+        wait_indexed(node)
         commands = [(*command.split(), "--month", "2037-11")
                     for command in ("bill", "statement minutes", "statement minutes --of 201")]
         intact = [node.ctl(*command).stdout for command in commands]
