@@ -100,7 +100,6 @@ class OneNode(MinutesTest, TimedTest):
         for phone in PREPAID_ROOM, ROOM, DESK:
             self.office.direct(phone, number_on(0)).hang_up()
         self.office.wait_idle()
-        self.clock.elapse(30)  # Last month's bill waits this long for the backlog.
 
         def bills(node):
             months = [[(row["of"], row.get("label"), row["minutes"], row["to_bill"])
