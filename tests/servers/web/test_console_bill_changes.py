@@ -29,7 +29,8 @@ class Changes(HotelConsoleTest):
         self.wait_text("#bill-notice", "but its calls now come to 7 minutes, or 21\xa0EUR: 4 minutes not collected.")
         self.check_both_layouts("changed-bill")
         titles, row = self.download_rows("#bill-download")
-        self.assertEqual((titles[-2:], row[-2:]), (["estimated", "not_collected"], ["3", "4"]))
+        self.assertEqual((titles[-4:], row[-4:]),
+                         (["estimated", "not_collected", "checked_out", "checked_out_charge"], ["3", "4", "3", "9"]))
 
         self.go("phone?of=302&name=minutes&month=2027-03")
         self.wait_rows("#statement .call-status", "Estimated", "In progress, not charged yet")

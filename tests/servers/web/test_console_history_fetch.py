@@ -1,5 +1,7 @@
 """The console of a new node says that history is still arriving, and later has the whole bill."""
 
+import re
+
 from support import browser
 from support.console import ConsoleTest
 from support.fetched_history import MEGABIT, ROOM, FetchTest
@@ -53,5 +55,9 @@ class NewNode(FetchTest, ConsoleTest):
         self.net.all(rate=0)
         eventually(self.has_all_calls, 90, "the calls have arrived")
         self.window.run("location.reload()")
-        self.wait_text("#phone-bill dd", f"{sum(each.minutes for each in self.ledger)} minutes")
-        self.assertEqual(self.texts("#phone-bill .banner"), [])
+        minutes = sum(each.minutes for each in self.ledger)
+        self.wait_text("#phone-bill dd", f"{minutes} minutes")
+        banner, = self.texts("#phone-bill .banner")
+        amounts = re.fullmatch(r"This bill has changed since the check-out, which billed (\d+) minutes?\. "
+                               r"Minutes that arrived after the check-out, and were not collected: (\d+)\.", banner)
+        self.assertEqual(amounts and sum(map(int, amounts.groups())), minutes, banner)
