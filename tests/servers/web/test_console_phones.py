@@ -134,7 +134,9 @@ class Phones(SupervisorTest):
         self.assertEqual(row[1:8],
                          ['"call"', f'"\'{phone}"', '"none"', "115", '"\'0305550102"', '"\'1804500000.7"', "2"])
         self.window.devtools("Emulation.setEmulatedMedia", media="print")
-        self.assertEqual(self.texts("h2, h3, button, nav"), [f"Statement of {phone}, prepaid"])
+        # A call's time is the button that corrects it, and is printed as plain text.
+        self.assertEqual(self.texts("h2, h3, button, nav"),
+                         [f"Statement of {phone}, prepaid", "Mar 10, 2027, 11:00 PM"])
         self.window.devtools("Emulation.setEmulatedMedia", media="")
 
         self.window.open(f"http://127.0.0.1:{self.port}/#token=secret-of-dora")
