@@ -35,6 +35,7 @@ static bool add_row(struct groups *groups, const struct user_bill *row)
         groups->at[groups->count++] = (struct group){0};
     }
     group = &groups->at[json_integer_value(json_object_get(groups->index_of_key, key))];
+    /* NOLINTNEXTLINE(bugprone-sizeof-expression): The elements are pointers. */
     if (!ARRAY_RESERVE(group->row, group->count, group->capacity))
         return false;
     group->row[group->count++] = row;

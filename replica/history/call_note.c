@@ -117,6 +117,7 @@ static void append_word(struct value *v, const char *field, const char *text)
                   (uint8_t)*text);
 }
 
+/* NOLINTNEXTLINE(readability-non-const-parameter): It is written through `v`. */
 size_t call_note_format(const struct call_note *note, char value[PHONE_NOTE_SIZE])
 {
     struct value v = {value, 0};

@@ -121,7 +121,7 @@ static enum err check_frame(void *decoder, const struct wal_frame *frame)
     return ERR_OK;
 }
 
-static void check_log(const struct office *o, uint64_t *figures)
+static void check_log(const struct office *o, void *figures)
 {
     struct decoder decoder = {.fn = check_event, .arg = figures};
     struct wal_end end;
@@ -170,7 +170,7 @@ static void print(const struct sim_result *sum)
 }
 
 const struct kind kind_authors = {.option = " --authors",
-                                  .length_ms = 60 * 1000,
+                                  .length_ms = 60000,
                                   .seconds_max = 600,
                                   .mutants = &mutants_of_authors,
                                   .run = run,

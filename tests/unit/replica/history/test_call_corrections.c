@@ -137,7 +137,7 @@ static struct id request_id(const char *quota, const char *id)
 
 static json_t *note_json(const struct note *n)
 {
-    const uint64_t ms = START_MS + 1000 * n->at;
+    const uint64_t ms = START_MS + UINT64_C(1000) * n->at;
     const struct id id = request_id("minutes", n->id);
     char key[CALL_KEY_SIZE];
 
@@ -175,7 +175,7 @@ static void deliver(struct call_corrections *set, const struct count *c, FILE *o
                                 : c->kind == DAILY ? QUOTA_CALENDAR + CALENDAR_DAY
                                                    : QUOTA_CALENDAR + CALENDAR_MONTH,
                       .ends_ms = c->kind == ESTIMATE ? CALL_REPORT_UNCOUNTED : 0,
-                      .counted_ms = START_MS + 1000 * c->at,
+                      .counted_ms = START_MS + UINT64_C(1000) * c->at,
                       .is_dated = c->kind != OLD,
                       .is_estimate = c->kind == ESTIMATE};
 

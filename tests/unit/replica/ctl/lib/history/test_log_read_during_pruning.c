@@ -27,6 +27,13 @@ enum ctl_exit ctl_status(struct ctl *c, json_t **status)
     return ctl_request(c, NULL, status);
 }
 
+bool ctl_name_matches(const char *pattern, const json_t *item)
+{
+    (void)pattern;
+    (void)item;
+    return false;
+}
+
 json_t *ctl_plain_request(const char *what)
 {
     return json_string(what);
