@@ -6,7 +6,8 @@ Each event has a day of its own. After it, these rules hold at every node:
 - The bill for the day of a lost call exits with 4, or warns of a removal. Only two losses are excused: a call that
   --drop has set aside, at the older members, and one that a restore has lost together with the former state directory.
   The restored node warns of the second, if it was down for more than ten minutes.
-- The event `remedy` dismisses each gap at one node. Every call is then billed once, and no node warns."""
+- The event `remedy` dismisses each gap at one node. Every call is then billed once, and a bill only
+  mentions the dismissals."""
 
 import contextlib
 import math
@@ -197,7 +198,8 @@ class Sites(Company):
         for node in self.members:
             assert not self.unbilled(node), f"no node has listed a gap for {self.unbilled(node)}"
             _, code, warnings = self.read(node, "bill", self.first_day, self.today())
-            assert self.is_trimmed or (code, warnings) == (0, ""), f"{node.name}: {warnings}{gaps(node)}"
+            others = [line for line in warnings.splitlines() if "were dismissed" not in line]
+            assert self.is_trimmed or (code, others) == (0, []), f"{node.name}: {warnings}{gaps(node)}"
 
     def possible_events(self) -> list[Callable[[], None]]:
         events = [self.busy_weeks, self.replace]
