@@ -185,19 +185,25 @@ static bool collect(void *arg, const struct event *event)
 static const struct stay_event *find_event(const struct stay_log *log,
                                            const struct call_note *note)
 {
-    for (const struct stay_event *e = log->event; e < log->event + log->events; e++)
+    for (size_t i = 0; i < log->events; i++) {
+        const struct stay_event *e = &log->event[i];
+
         if (e->is_call && e->key.hash == note->key.hash && e->period == note->period &&
             (e->is_dated || e->key.minute == note->key.minute))
             return e;
+    }
     return NULL;
 }
 
 static const char *credit_quota(const struct stay_log *log)
 {
-    for (const struct stay_event *e = log->event; e < log->event + log->events; e++)
+    for (size_t i = 0; i < log->events; i++) {
+        const struct stay_event *e = &log->event[i];
+
         if (e->is_call && e->had_credit && e->period == QUOTA_ENDLESS && !e->has_max &&
             !stay_event_is_of(e, MINUTES_QUOTA))
             return e->name;
+    }
     return PREPAID_QUOTA;
 }
 
@@ -238,10 +244,12 @@ static bool find_legs(const struct call_search *search, struct call_note *note,
                                                .range = always});
         call = own->paired_with != NULL ? own->paired_with : own;
         *billed = call->key;
-        for (const struct stay_event *e = p.log.event; e < p.log.event + p.log.events;
-             e++)
+        for (size_t i = 0; i < p.log.events; i++) {
+            const struct stay_event *e = &p.log.event[i];
+
             if (e == call || e->paired_with == call)
                 add_leg(note, e);
+        }
     }
     stay_log_clear(&p.log);
     return ok;
