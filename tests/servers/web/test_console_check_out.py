@@ -102,7 +102,8 @@ class CheckOut(HotelConsoleTest):
         self.click("#confirm .cancel")
         self.window.devtools("Emulation.setEmulatedMedia", media="print")
         self.addCleanup(self.window.devtools, "Emulation.setEmulatedMedia", media="")
-        self.assertRegex(self.texts("#statement .calls bdi")[0], r"^00442079460110123 \(abroad\)\s+Paid from credit$")
+        self.assertRegex(self.texts("#statement .calls bdi")[0],
+                         r"^00442079460110123 \(abroad\)\s+30 paid from credit, 1,410 owed as debt$")
 
 
 class Activity(HotelConsoleTest):
