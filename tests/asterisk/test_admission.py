@@ -102,7 +102,7 @@ class OnFreepbx(RulesTest):
             self.ami.cli("channel request hangup all")
             return re.findall(r"ERROR\[.*\(id (.+)\)\. To book it run: tallyctl (.*')\n",
                               self.office.pbx.log()[self.log_start:])
-        (unique_id, command), = eventually(lambda: time.sleep(0.5) or logged(), 30, "the report is logged")
+        (unique_id, command), = eventually(logged, 30, "the report is logged")
         self.node_.start()
         self.node_.ctl(*shlex.split(command))
         bill = self.node_.ctl("--json", "bill", "--month", "this", "--by", "call", check=False).stdout
@@ -119,7 +119,7 @@ class OnFreepbx(RulesTest):
         self.pay_for_an_hour()
         self.assertEqual(self.refusal("201"), UNAVAILABLE)
         self.connects("101")
-        eventually(lambda: time.sleep(0.2) or "".join(self.requests(self.log_start)).count("@report") > 1, 30,
+        eventually(lambda: "".join(self.requests(self.log_start)).count("@report") > 1, 30,
                    "the report is retried")
         self.assertEqual(reported(self.node_, "minutes"), {})
         self.node_.kill()

@@ -47,7 +47,7 @@ class WithTheSetupsDefaults(RulesTest):
         self.ami.cli("agi set debug off")
         start = len(self.office.pbx.flush_log())
         call = self.office.direct("201", number_on("030"))
-        time.sleep(33)
+        time.sleep(33)  # The cost depends on the length of the call.
         call.hang_up()
         eventually(lambda: self.office.pbx.log()[start:].count("Gosub(tally-minutes,unrecorded") == 4, 30,
                    "the sender and the guard end")
