@@ -9,7 +9,7 @@ enum { ADMITTED_USERS_REFRESH_MS = 250 };
 
 /* The kernel does not show which socket of this machine is the client's. */
 #define LOCAL_USER_UNKNOWN ((uid_t)UINT32_MAX)
-/* The client has closed its socket, so its request is dropped whoever owned it. */
+/* The client has closed its socket. Its request is dropped, regardless of the user. */
 #define LOCAL_USER_CLOSED  ((uid_t)UINT32_MAX - 1)
 
 /* Maps the shared memory. The master calls this before it forks. Errors: ERR_MEMORY */
