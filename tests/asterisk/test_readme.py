@@ -10,11 +10,11 @@ from support.asterisk.softphones import OK, UNAVAILABLE
 from support.documents import text_of
 from support.installed_scripts import printed_blocks
 from support.limit_callers import LimitCall
-from support.page import blocks_of
+from support.page import blocks_of, pattern
 from support.timed_nodes import wait_in_sync
 
 README = text_of("README.md")
-BERLIN, LONDON = "0305550100", "00442079460001"
+BERLIN, MOBILE, LONDON = "0305550100", "+491715550100", "00442079460001"
 
 
 def dialplan(printed):
@@ -100,20 +100,26 @@ class Readme(DocumentedPbxTest):
         self.assertEqual(self.office["trunk1"].call("0800100", "0407654321").result(), FORBIDDEN)
 
     def bill(self):
-        return [" ".join(row.split()) for row in re.findall(r"(?m)^phone (.*)", self.type("tallyctl bill"))]
+        rows = re.findall(r"(?m)^phone (.*)", self.shell.run("tallyctl bill --month this --by route"))
+        return [" ".join(row.split()) for row in rows]
 
-    def test_five_commands_and_two_files_lead_to_a_bill_by_route(self):
+    def test_six_commands_and_two_files_lead_to_a_bill_in_money(self):
         emergency, _, emergency_trunk, route, variables, include = self.set_up()
         self.assertIn(f"```dialplan\n{route}```", README)
         self.load(f"[from-internal]\n{emergency}exten => _[+0]X.,1,Set(CALLERID(num)=0305550199)\n{route}"
                   f" same => n,Hangup()\n{emergency_trunk}{variables}{include}")
+        self.type("tallyctl price")
+        self.talk("201", MOBILE)
+        shown, = (block.text for block in blocks_of("README.md") if block.kind == "text")
+        self.assertRegex(self.type("tallyctl bill"), f"^{pattern(shown)}$")
+        self.assertEqual(len(self.commands - self.unused), 6)
+
         # 31 calls would lock the phone if they counted as calls abroad.
-        numbers = [*(f"00493055501{n:02}" for n in range(31)), BERLIN, "+491715550100", LONDON, "08001234567", "112"]
+        numbers = [*(f"00493055501{n:02}" for n in range(31)), BERLIN, LONDON, "08001234567", "112"]
         for number in numbers:
             self.talk("201", number)
-        self.assertEqual([dialog.number for dialog in self.office.carrier_calls()], numbers)
+        self.assertEqual([dialog.number for dialog in self.office.carrier_calls()], [MOBILE, *numbers])
         self.assertEqual(self.bill(), ["201 abroad 1 0 1", "201 mobile 1 0 1", "201 national 32 0 32"])
-        self.assertEqual(len(self.commands - self.unused), 5)
 
     def test_the_examples_work_together(self):
         self.assertIn("SAY NUMBER 1 ", self.type("agicall"))
@@ -127,6 +133,9 @@ class Readme(DocumentedPbxTest):
         self.assertRegex(self.type("tallyctl status"), "^OK")
         self.assertRegex(self.type("tallyctl verify"), "^OK")
         self.assertEqual(self.bill(), ["201 national 1 1 0", "203 abroad 30 0 30", "203 national 1 0 1"])
+        self.type("tallyctl price")
+        self.shell.run("tallyctl price national 0.02; tallyctl price abroad 0.50")
+        self.assertRegex(self.type("tallyctl bill"), r"total +32 +1 +31 +15.02 +EUR")
         self.check_second_machine()
 
         self.node_.stop()
