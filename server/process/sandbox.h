@@ -39,6 +39,8 @@ enum err sandbox_forbid_connections(void);
  * SIGSYS. A kernel without seccomp, and a build with a sanitizer: logged, and left out.
  * Errors: ERR_IO, ERR_MEMORY: logged */
 enum err sandbox_enter(size_t more_bytes);
+/* Like sandbox_enter(), but a thread may also switch itself between SCHED_OTHER and SCHED_BATCH. */
+enum err sandbox_enter_worker(size_t more_bytes);
 /* Like sandbox_enter(), for a process that only computes (helper.h). It can use its open
  * descriptors, allocate memory and read the clock. Other system calls fail with EACCES. */
 enum err sandbox_enter_helper(size_t more_bytes);

@@ -27,6 +27,8 @@
 
 enum { MIB = 1024 * 1024 };
 
+static enum err (*enter)(size_t more_bytes) = sandbox_enter;
+
 /* Run act in a sandboxed child; what waitpid() says of it. act returns the exit code. */
 static int in_sandbox(int (*act)(void))
 {
@@ -35,7 +37,7 @@ static int in_sandbox(int (*act)(void))
 
     if (pid == 0) {
         if (sandbox_no_new_rights() != ERR_OK || sandbox_drop_rights() != ERR_OK ||
-            sandbox_enter(16 * MIB) != ERR_OK)
+            enter(16 * MIB) != ERR_OK)
             _exit(99);
         _exit(act());
     }
@@ -264,6 +266,35 @@ static int stop_parent(void)
 Test(sandbox, it_can_signal_no_process)
 {
     is_killed(stop_parent);
+}
+
+static int set_policy(pid_t pid, int policy)
+{
+    return sched_setscheduler(pid, policy, &(struct sched_param){0}) != 0;
+}
+
+static int switch_own_policy(void)
+{
+    return set_policy(0, SCHED_BATCH) || set_policy(0, SCHED_OTHER);
+}
+
+static int become_idle(void)
+{
+    return set_policy(0, SCHED_IDLE);
+}
+
+static int switch_policy_by_pid(void)
+{
+    return set_policy(getpid(), SCHED_BATCH);
+}
+
+Test(sandbox, only_a_worker_can_switch_its_own_policy_and_only_to_batch_and_back)
+{
+    is_killed(switch_own_policy);
+    enter = sandbox_enter_worker;
+    ends_with(switch_own_policy, 0);
+    is_killed(become_idle);
+    is_killed(switch_policy_by_pid);
 }
 
 static int abort_self(void)
