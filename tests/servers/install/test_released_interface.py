@@ -143,7 +143,7 @@ class Interface(GapsTest):
         for (kind, directory), script in ARCHIVED_NODES.items():
             node = self.archived_node(kind, directory)
             self.record(node.start(), script)
-            node.stop()
+            node.kill()  # A stop would wait for the archive's running calls.
         self.record(self.archived_node("merged", "finished/office"), "gaps")
 
         office, branch = self.busy_pair()
