@@ -4,7 +4,6 @@ import json
 import re
 import shlex
 import signal
-import time
 
 import pytest
 
