@@ -1,12 +1,14 @@
 """Calls through FastAGI: how many a second, at what cost in CPU, how many may arrive, and what one that waits takes."""
 
 import collections
+import contextlib
+import os
 import resource
 import time
 
 from counts import floor_round
 from figures import Series
-from processes import Failed, end, output, resident_kib
+from processes import Failed, begin, end, output, resident_kib
 from rivals import Bare, Tally, call_load, milliseconds, warm_up
 from support.harness import eventually
 
@@ -68,6 +70,24 @@ def closed_loop(report, settings):
         for server_of in SERVERS:
             data.append({"server": server_of.name, "at_once": at_once, "rate": rate[server_of].median(),
                          "p50_us": p50[server_of].median(), "p99_us": p99[server_of].median()})
+    single_calls_when_saturated(report, settings, servers)
+
+
+def single_calls_when_saturated(report, settings, servers) -> None:
+    """Measure one call at a time beside a busy loop on every CPU, as on a busy PBX."""
+    p50 = collections.defaultdict(Series)
+    with contextlib.ExitStack() as loops:
+        for cpu in os.sched_getaffinity(0):
+            loops.callback(end, begin(["taskset", "--cpu-list", cpu, "sh", "-c", "while :; do :; done"]))
+        for number in range(settings.rounds):
+            report.say(f"hits on a saturated machine, round {number + 1} of {settings.rounds}")
+            for server_of in reversed(servers) if number % 2 else servers:
+                result, _ = one_round(server_of, 1, 2 * settings.seconds)
+                p50[server_of].add(result["latency_us"]["whole_call"]["p50"])
+    for other in servers:
+        if other is not Tally:
+            report.row("calls", "`hits`, wait 0, one at a time, with all CPUs busy: p50 of a call", p50[Tally],
+                       p50[other], other.name, unit="µs")
 
 
 # The highest arrival rate

@@ -19,7 +19,7 @@
 #                      load       throughput with the generator on its own CPU, with callers that take 1 ms to respond,
 #                                 and with a real Asterisk
 #                      calls      `hits` without its wait, 1 to 512 at a time: latency, calls/s, CPU; a sync is
-#                                 one record at a time at the floor
+#                                 one record at a time at the floor; single calls beside a busy loop on every CPU
 #                      arrivals   the highest rate at which calls may arrive that wait for a second
 #                      memory     of calls that wait
 #                      counts     durable counts over the IPC, 1 to 1,024 outstanding; log per count
