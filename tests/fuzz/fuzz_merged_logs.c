@@ -5,8 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
-#include "replica/ctl/cmd/cluster/former_log/comparison.h"
-#include "replica/ctl/cmd/cluster/former_log/join_marker.h"
+#include "replica/ctl/cmd/cluster/merge/comparison.h"
+#include "replica/ctl/cmd/cluster/merge/join_marker.h"
 #include "replica/history/carried_event.h"
 #include "replica/history/unmerged.h"
 

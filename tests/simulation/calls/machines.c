@@ -252,7 +252,7 @@ void machine_restore(struct machine *m)
     (void)machine_await(m, MACHINE_FILLER);
 }
 
-/* ---- a merge, as in replica/ctl/cmd/cluster/former_log/merge.c ---- */
+/* ---- a merge, as in replica/ctl/cmd/cluster/merge/merge.c ---- */
 
 struct merge {
     struct machine *to;
