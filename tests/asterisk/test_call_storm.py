@@ -196,10 +196,12 @@ class Longer:
             self.storm(500, is_unsafe=True)
 
 
+@pytest.mark.full_suite
 class LongerOnAsterisk(Longer, StormTest):
     pass
 
 
+@pytest.mark.full_suite
 class LongerOnFreepbx(Longer, StormTest):
     office_type = FreepbxStormOffice
 

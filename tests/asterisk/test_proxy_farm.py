@@ -12,7 +12,7 @@ from support.asterisk.proxy_farm import EMERGENCY, MOBILE, PROXY, FarmTest, on_p
 from support.asterisk.softphones import BUSY, OK, RINGING, header
 from support.harness import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.full_suite]
 
 UNAUTHORIZED, NOT_FOUND, UNAUTHENTICATED = 401, 404, 407
 

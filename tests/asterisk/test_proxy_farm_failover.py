@@ -13,7 +13,7 @@ from support.asterisk.proxy_farm import EMERGENCY, FarmTest, on_page
 from support.asterisk.softphones import CANCELLED, OK, UNAVAILABLE
 from support.harness import alive, assert_latency, eventually, seconds
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.full_suite]
 
 TIMEOUT, SERVER_ERROR = 408, 500  # A proxy relays 503 as 500.
 CALL_SETUP = 2  # The seconds that a call may take in addition to the time that the page gives the proxy.

@@ -18,7 +18,7 @@ from support.asterisk.softphones import UNAVAILABLE
 from support.documents import text_of
 from support.harness import BIN, die_with_parent, run
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.full_suite]
 
 
 class PublishedPort(DeploymentTest):

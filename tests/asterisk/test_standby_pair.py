@@ -18,7 +18,7 @@ from support.documents import text_of
 from support.harness import alive, assert_latency, eventually, run
 from support.limit_callers import in_use
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.full_suite]
 
 FLOATING, USERS, HOME_USER = "192.0.2.10", ("201", "202"), "203"
 DISCARD_PORT = 9

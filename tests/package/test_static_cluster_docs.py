@@ -19,7 +19,7 @@ from support.machines import Lan
 from support.package.machine import Machine
 from support.page import Desk, Walk, blocks_of
 
-pytestmark = [pytest.mark.ordered, pytest.mark.slow]
+pytestmark = [pytest.mark.ordered, pytest.mark.slow, pytest.mark.full_suite]
 
 BASE = os.environ.get("TALLY_DEBIAN", "")
 DEB, NEWER_DEB = os.environ.get("TALLY_DEB", ""), os.environ.get("TALLY_NEWER_DEB", "")

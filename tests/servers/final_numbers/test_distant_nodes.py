@@ -57,6 +57,7 @@ class DistantNodes(JoinTest):
         self.assertGreater(final_number(first), issued)
         final_number(second)
 
+    @pytest.mark.full_suite
     def test_a_distant_voter_neither_leads_nor_relays_and_can_replace_its_member(self):
         *near, distant = nodes = self.form_cluster(3)
 

@@ -75,6 +75,7 @@ class LateFails(Storm):
         return response.status, response.number
 
 
+@pytest.mark.full_suite
 class RestoredDisk(Storm):
     def test_a_count_keeps_its_final_number_when_the_disk_with_its_assignment_is_lost(self):
         """Restores a copy of the state directory that has two counts, but predates their FINAL numbers and one further

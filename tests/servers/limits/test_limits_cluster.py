@@ -102,6 +102,7 @@ class StalledHolder(LimitCall):
             self.caller.reply(self.answer(command))
 
 
+@pytest.mark.full_suite
 class Faults(Networked, LimitTest):
     CALLS, RATE = (10000, 50) if LONG else (1200, 80)
 

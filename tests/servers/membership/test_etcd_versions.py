@@ -10,7 +10,7 @@ import pytest
 from support.harness import eventually, run
 from support.joined_cluster import JoinTest
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.full_suite]
 
 
 class Versions(JoinTest):

@@ -27,6 +27,7 @@ def era_of(node):
 
 class OneOfThree(JoinTest):
     @alone("it measures how long callers wait, and etcd elects by the clock")
+    @pytest.mark.full_suite
     def test_numbers_stay_final_while_each_etcd_member_and_each_machine_is_killed_in_turn(self):
         nodes = self.made()
         era = era_of(nodes[0])
@@ -72,6 +73,7 @@ class OneOfThree(JoinTest):
         eventually(lambda: nodes[1].total("load") == number, 20, f"n2 has the total {number}")
         self.assertNotIn("bootstrapping etcd again", "".join(node.log() for node in self.nodes))
 
+    @pytest.mark.full_suite
     def test_an_etcd_member_with_lost_or_corrupt_data_recovers_it_from_the_others(self):
         nodes = self.made()
         era = era_of(nodes[0])
@@ -90,6 +92,7 @@ class OneOfThree(JoinTest):
         self.assertConsecutiveFinal(nodes, 1)
         self.assertEqual(era_of(nodes[0]), era)
 
+    @pytest.mark.full_suite
     def test_a_node_removed_while_running_hands_over_its_counts_and_a_fourth_replaces_its_etcd_member(self):
         nodes = self.made(4)
         member = next(node for node in nodes[1:] if nodes[0].listed()[node.name]["member"])
@@ -135,6 +138,7 @@ class QuorumLoss(JoinTest):
             self.assertConsecutiveFinal(nodes, first)
             self.assertEqual(era_of(nodes[0]) == era, not lost)
 
+    @pytest.mark.full_suite
     def test_after_losing_two_of_three_nodes_the_command_suggested_by_status_restores_final_numbers(self):
         nodes = self.made()
         self.assertConsecutiveFinal(nodes, 1)
@@ -152,6 +156,7 @@ class QuorumLoss(JoinTest):
         self.assertEqual(nodes[0].hear(), (None, "UNAVAILABLE"))
         self.assertConsecutiveFinal([last], 6)
 
+    @pytest.mark.full_suite
     def test_status_does_not_promise_final_numbers_while_the_last_etcd_member_has_no_quorum(self):
         nodes = self.made()
         for node in nodes[:2]:
@@ -163,6 +168,7 @@ class QuorumLoss(JoinTest):
         self.assertIn("etcd is responding at", last.log().partition("bootstrapping etcd again")[2])
         self.assertConsecutiveFinal([last], 1)
 
+    @pytest.mark.full_suite
     def test_a_backup_and_a_new_key_are_enough_for_a_new_cluster(self):
         first, second = self.made(2)
         self.assertConsecutiveFinal([first, second], 1)
@@ -179,6 +185,7 @@ class QuorumLoss(JoinTest):
         self.assertConsecutiveFinal(self.join_all([restored, self.machine(3)]), 103)
 
 
+@pytest.mark.full_suite
 class Database(JoinTest):
     def test_a_day_of_100_calls_a_second_with_ids_fits_well_within_the_etcd_quota(self):
         """Measures the worst case, in which every call makes its own etcd request."""
@@ -253,6 +260,7 @@ class StaticMember(Member):
     hear_final, fastagi_lines = JoiningNode.hear_final, LONG_ANSWER_TIME
 
 
+@pytest.mark.full_suite
 class Adoption(JoinTest):
     def start_static_cluster(self, etcd):
         nodes = [StaticMember(os.path.join(self.folder, name), name, more=f"[etcd]\nendpoint = {etcd.url}")

@@ -71,6 +71,7 @@ class Voters(JoinTest):
         self.assertConsecutiveFinal([first], 3)
         self.assertNotIn("bootstrapping etcd again", first.log())
 
+    @pytest.mark.full_suite
     def test_status_is_not_ok_until_the_second_of_the_remaining_pair_has_lost_its_vote(self):
         first, second, third = self.made_in_order(3)
         third.kill()
@@ -81,6 +82,7 @@ class Voters(JoinTest):
         self.wait_well([first, second])
         self.assertEqual(voters(first), [first.address])
 
+    @pytest.mark.full_suite
     def test_status_is_not_ok_while_a_surplus_voter_cannot_check_its_member(self):
         first, second, third = self.made_in_order(3)
         third.kill()
@@ -94,6 +96,7 @@ class Voters(JoinTest):
         self.wait_well([first, second])
         self.assertEqual(voters(first), [first.address])
 
+    @pytest.mark.full_suite
     def test_a_hung_warden_is_reported_and_does_not_hold_up_the_advised_restart(self):
         first, second = self.made(2)
         warden = find_pid(first, "warden")
@@ -108,6 +111,7 @@ class Voters(JoinTest):
             first.start().wait_log("bootstrapping etcd again", 30)
         self.wait_well([first, second])
 
+    @pytest.mark.full_suite
     def test_further_reloads_do_not_postpone_the_end_of_a_hung_warden(self):
         first, second = self.made(2)
         os.kill(find_pid(first, "warden"), signal.SIGSTOP)
@@ -123,6 +127,7 @@ class Voters(JoinTest):
             self.fail("the warden outlived 30 s of reloads")
         self.wait_well([first, second])
 
+    @pytest.mark.full_suite
     def test_a_live_and_a_dead_voter_are_removed_together_without_losing_the_quorum(self):
         first, *others = self.made_in_order(3)
         # The warden considers the members in the order of etcd's list.
@@ -136,6 +141,7 @@ class Voters(JoinTest):
         self.assertEqual(re.findall(r"etcd member at https://(.*):\d+ was removed", first.log()),
                          [dead.address, live.address])
 
+    @pytest.mark.full_suite
     def test_remove_warns_if_the_member_of_a_connected_voter_does_not_work(self):
         first, second, third = self.made_in_order(3)
         with stopped([third.etcd_pid()]):
@@ -143,6 +149,7 @@ class Voters(JoinTest):
             self.assertIn("may cost etcd its quorum, because n3 ", first.cluster("remove", second.name))
 
     @pytest.mark.long
+    @pytest.mark.full_suite
     def test_the_last_voter_resumes_although_it_is_killed_right_after_it_removed_the_other(self):
         # SIGTERM ends only this shell, so that etcd is killed without flushing its log.
         self.stand_in('[ "$1$CHILD" ] || { CHILD=1 /usr/bin/setpriv --pdeathsig KILL "$0"; exit; }',
@@ -167,6 +174,7 @@ class Voters(JoinTest):
         self.wait_well([first, second])
 
     @pytest.mark.long
+    @pytest.mark.full_suite
     def test_two_of_three_resume_after_a_power_failure_with_no_call_since_a_promotion(self):
         nodes = self.made()
         self.assertConsecutiveFinal(nodes, 1)
@@ -184,6 +192,7 @@ class Voters(JoinTest):
         eventually(lambda: nodes[1].hear()[1] == "FINAL", 60, "two members elect a leader")
 
     @pytest.mark.long
+    @pytest.mark.full_suite
     def test_the_failures_of_a_former_member_do_not_fail_a_later_join(self):
         broken = os.path.join(self.folder, "broken")
         self.stand_in(f'[ "$1" = --version ] || {{ [ ! -e {broken} ] && /bin/sleep 3; }} || exit 1', then_etcd=True)
@@ -197,6 +206,7 @@ class Voters(JoinTest):
         os.remove(broken)
         self.assertIn("Numbers are FINAL", self.machine(4).join(first.invite()[0]))
 
+    @pytest.mark.full_suite
     def test_a_node_reaches_its_own_member_where_that_listens(self):
         first, second = self.made(2)
         first.cluster("remove", second.name)
@@ -209,6 +219,7 @@ class Voters(JoinTest):
         eventually(lambda: first.listed()["n1"]["etcd"] == "works", 30, "the warden reaches the member")
 
     @pytest.mark.long
+    @pytest.mark.full_suite
     def test_a_removed_voter_stays_until_another_has_replaced_it(self):
         first, second, third, fourth = self.made_in_order(4)
         third.kill()
@@ -217,6 +228,7 @@ class Voters(JoinTest):
         eventually(lambda: fourth.hear()[1] == "FINAL", 30, "two of three voters give numbers")
 
     @pytest.mark.long
+    @pytest.mark.full_suite
     def test_a_restart_lock_that_is_never_released_does_not_keep_a_removed_node_trusted(self):
         *members, fourth = self.made_in_order(4)
         pids = [node.etcd_pid() for node in members]
@@ -226,6 +238,7 @@ class Voters(JoinTest):
         self.wait_well(members)
 
     @pytest.mark.long
+    @pytest.mark.full_suite
     def test_a_member_from_an_image_of_the_pair_is_replaced_without_harming_the_others(self):
         first, second = self.made(2)
         image = os.path.join(self.folder, "image")
@@ -244,6 +257,7 @@ class Voters(JoinTest):
         self.assertEqual([second.etcd_pid(), third.etcd_pid()], pids)
 
 
+@pytest.mark.full_suite
 class ImageOfAJoin(JoinTest):
     """The only voter returns to an image from when the second node's member was a learner, whose log is then ahead."""
 
@@ -300,6 +314,7 @@ class ImageOfAJoin(JoinTest):
         self.assertRecovers([first, *others])
 
 
+@pytest.mark.full_suite
 class FirstOfAPair(JoinTest):
     def test_it_stays_final_without_the_second_after_a_crash_or_restart_but_not_on_an_old_image(self):
         first, second = self.machine(1, start=False), self.machine(2)
@@ -331,6 +346,7 @@ class FirstOfAPair(JoinTest):
             first.stop()
 
 
+@pytest.mark.full_suite
 class Maintenance(JoinTest):
     @pytest.mark.long
     def test_a_mostly_empty_database_is_defragmented(self):

@@ -50,6 +50,7 @@ class MembershipTest(JoinTest):
 
 
 class Removal(MembershipTest):
+    @pytest.mark.full_suite
     def test_an_interrupted_removal_leaves_a_member_that_counts_again(self):
         nodes = self.made(2)
         first, second = nodes
@@ -94,11 +95,13 @@ class Removal(MembershipTest):
         for node in (first, second):
             node.ctl("verify")
 
+    @pytest.mark.full_suite
     def test_a_second_removal_says_that_it_changes_nothing(self):
         first, _ = self.made(2)
         self.assertNotIn("already removed", first.cluster("remove", "n2"))
         self.assertIn("n2 was already removed", first.cluster("remove", "n2"))
 
+    @pytest.mark.full_suite
     def test_join_fails_if_the_node_learns_of_its_removal_while_the_command_waits(self):
         first, second, third = self.made(3)
         for node in (second, third):
@@ -127,6 +130,7 @@ class Removal(MembershipTest):
         first.write_conf()
         return first, second
 
+    @pytest.mark.full_suite
     def test_a_removed_node_rejoins_from_its_old_address_although_a_restore_has_undone_its_removal(self):
         first, second = self.undo_removal_by_restore()
         invitation, = first.start().invite()
@@ -135,6 +139,7 @@ class Removal(MembershipTest):
         self.assertIn("Numbers are FINAL", second.join(invitation, "--add"))
         self.assertConsecutiveFinal([first, second], 4)
 
+    @pytest.mark.full_suite
     def test_a_removed_node_rejoins_from_a_new_address_although_a_restore_has_undone_its_removal(self):
         first, second = self.undo_removal_by_restore()
         second.address = "127.0.0.3"
@@ -144,6 +149,7 @@ class Removal(MembershipTest):
         self.assertEqual(list(first.listed()), ["n1", "n2-2"])
         self.assertConsecutiveFinal([first, second], 4)
 
+    @pytest.mark.full_suite
     def test_final_numbers_continue_above_delivered_counts_once_all_nodes_are_up(self):
         nodes = first, second, third = self.made(3)
         self.assertConsecutiveFinal(nodes, 1)
@@ -176,6 +182,7 @@ class Removal(MembershipTest):
         return subprocess.run([TALLYCTL, "-c", node.conf, "cluster", "remove", name], stdin=device, stderr=device,
                               stdout=subprocess.DEVNULL, timeout=seconds(30), check=False).returncode
 
+    @pytest.mark.full_suite
     def test_on_a_terminal_an_unreachable_node_is_removed_only_after_confirmation(self):
         first, second = self.made(2)
         second.kill()
@@ -184,6 +191,7 @@ class Removal(MembershipTest):
             self.assertEqual(self.remove_on_a_terminal(first, "n2", answer), code)
         self.assertNotIn("n2", first.listed())
 
+    @pytest.mark.full_suite
     def test_removing_a_working_voter_while_another_is_down_warns_of_the_quorum(self):
         first, _, third = self.made()
         third.kill()
@@ -192,6 +200,7 @@ class Removal(MembershipTest):
         self.assertRegex(first.cluster("remove", "n2"),
                          "may cost etcd its quorum, because n3 .*n2 is no longer in the cluster.*Wait a minute")
 
+    @pytest.mark.full_suite
     def test_a_removal_that_leaves_fewer_nodes_than_copies_warns(self):
         first, second, _ = nodes = self.made()
         first.node_settings = "copies = 2"
@@ -206,6 +215,7 @@ class Removal(MembershipTest):
         self.assertNotIn("copies = 18", second.log())
 
 
+@pytest.mark.full_suite
 class SlowLine(MembershipTest):
     def test_remove_waits_for_a_slow_handover_and_refuses_to_lose_the_rest(self):
         self.net = Net(2)
@@ -310,6 +320,7 @@ class Adding(MembershipTest):
         self.assertConsecutiveFinal([first, second], 7)
 
 
+@pytest.mark.full_suite
 class Absence(MembershipTest):
     def test_a_node_that_has_installed_a_checkpoint_gives_final_numbers_and_can_remove_its_peer(self):
         first = self.machine(1, more="[log]\nsegment-size = 1m\nkeep-size = 0")
@@ -421,6 +432,7 @@ class Absence(MembershipTest):
         self.assertNotIn("warning", first.cluster("invite", "--no-install"))
 
 
+@pytest.mark.full_suite
 class NewKey(MembershipTest):
     def test_a_node_whose_log_has_former_keys_founds_a_cluster_and_a_copy_drops_its_counts(self):
         lost = self.machine(1)
@@ -458,6 +470,7 @@ class NewKey(MembershipTest):
         self.wait_total([first, second, copy], 12)
 
 
+@pytest.mark.full_suite
 class Files(MembershipTest):
     @pytest.mark.long
     def test_a_node_without_its_roster_founds_a_cluster_that_has_its_former_peers_counts_but_does_not_remove_them(self):

@@ -6,6 +6,8 @@ import re
 import shutil
 from pathlib import Path
 
+import pytest
+
 from support.full_disk import FullDiskTest
 from support.harness import ROOT, TALLYCTL, call, eventually, free_port, run
 from support.http_api import api_settings, request, token, wait_serving
@@ -261,6 +263,7 @@ class Obstacles(MergeTest, FullDiskTest):
             reconfigure(node, "counters = 6000", "")
         self.assertResumes(office, branch, 5500)
 
+    @pytest.mark.full_suite
     def test_a_full_disk_stops_the_merge(self):
         disk = self.small_disk("48m")
         office, branch = self.site("office"), self.site("branch")

@@ -58,6 +58,7 @@ class History(MergeTest):
         wait_in_sync(office, branch)
         self.assertIn("on no bill", office.ctl("check-out", "401").stderr)
 
+    @pytest.mark.full_suite
     def test_after_add_a_node_that_fetches_from_the_joined_one_is_like_any_other(self):
         office, branch = self.sites()
         self.join(branch, office, "--add")
@@ -78,6 +79,7 @@ class History(MergeTest):
         branch.use("minutes", "401", 5)
         return office, branch
 
+    @pytest.mark.full_suite
     def test_a_damaged_segment_stops_a_merge_until_it_is_given_up(self):
         office, branch = self.sites_with_a_retained_segment()
         damage(oldest_segment(branch.file("log")))
@@ -88,6 +90,7 @@ class History(MergeTest):
         wait_in_sync(office, branch)
         self.assertEqual((bill(office), bill(office, "--since", "1d"), credit(office)), ((65, 4), (5, 0), 480))
 
+    @pytest.mark.full_suite
     def test_a_damaged_segment_does_not_stop_add(self):
         office, branch = self.sites_with_a_retained_segment()
         damage(oldest_segment(branch.file("log")))
@@ -95,6 +98,7 @@ class History(MergeTest):
         wait_in_sync(office, branch)
         self.assertEqual(bill(office, "--until", "1d"), (60, 4))
 
+    @pytest.mark.full_suite
     def test_a_log_that_changes_between_two_runs_leaves_a_gap(self):
         office, branch = self.sites_with_a_retained_segment()
         invitation, fatal_batch, stored = office.invite(), 1, []
@@ -116,6 +120,7 @@ class History(MergeTest):
                 call(node, "count", ["ticks"])
                 eventually(lambda n=node: not n.status()["busy"], 30, "the node is idle")
 
+    @pytest.mark.full_suite
     def test_merged_calls_are_erased_keep_time_after_the_merge_also_where_they_were_fetched(self):
         erasing = "[log]\nkeep-time = 6d\nerase-history = yes\n"
         office, branch = self.site("office", erasing), self.site("branch", erasing)

@@ -17,7 +17,7 @@ from support.models.count_ledger import Ledger
 from support.models.operation_sequences import Sequence, Step, draw
 from support.netns import Net
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.full_suite]
 
 FIXED = Sequence(machines=2, members=2, steps=[
     Step("take_image", (1, "image"), 2), Step("back_up", (2, "backup")), Step("stop", (2,)),

@@ -53,6 +53,7 @@ class CloneTest(Cluster):
     def alarmed(self, member, name="n3"):
         return member.peer(name)["rivals"]
 
+    @pytest.mark.full_suite
     def test_a_copied_machine_is_an_alarm_until_the_copy_ends(self):
         a, b, c, copy = self.copied()
         for member in (a, b):
@@ -102,6 +103,7 @@ class CloneTest(Cluster):
         for member in (c, copy):
             member.stop()
 
+    @pytest.mark.full_suite
     def test_a_node_that_is_killed_and_started_again_and_again_is_no_copy(self):
         a, b, c = self.cluster()
         for _ in range(8):
@@ -122,6 +124,7 @@ class CloneTest(Cluster):
             self.assertNotIn("alarm:", member.log())
 
 
+@pytest.mark.full_suite
 class Forked(Cluster):
     """The third of three nodes counted once more, and so did, in the same stream, a resumed snapshot of it."""
 

@@ -155,6 +155,7 @@ class GapsOfTheSource(FetchTest):
         self.assertEqual(self.bill(new).calls, self.bill(source).calls)
 
 
+@pytest.mark.full_suite
 class GapsInACluster(FetchTest):
     def test_a_rolled_back_node_inherits_no_gap_from_before_its_image(self):
         node, other = self.machine("first").start(), self.machine("other").start()
@@ -216,6 +217,7 @@ class GapsInACluster(FetchTest):
         self.assert_short(other, since)
 
 
+@pytest.mark.full_suite
 class AtRest(FetchTest):
     def assert_no_rescans(self, *nodes):
         """Hours pass, and each jump of the clock also makes the nodes reconnect."""

@@ -56,6 +56,7 @@ class SlowLink(FetchTest):
         self.end_period(self.new)
         self.assert_complete(self.new)
 
+    @pytest.mark.full_suite
     def test_a_removal_waits_through_a_short_loss_of_the_link(self):
         removal = self.begin_removal()
         self.net.isolate(self.old.host)
@@ -66,11 +67,13 @@ class SlowLink(FetchTest):
         self.assertEqual(removal.returncode, 0, output)
         self.assert_complete(self.new)
 
+    @pytest.mark.full_suite
     def test_a_forced_removal_does_not_wait(self):
         self.assertNotIn("Waiting for history", self.new.ctl("cluster", "remove", self.old.name, "--force").stderr)
         self.new.wait_fetch("no_source")
         self.assertNotIn("still arriving", self.assert_short(self.new).warnings)
 
+    @pytest.mark.full_suite
     def test_a_removal_continues_with_a_warning_when_the_fetch_stalls(self):
         removal = self.begin_removal()
         with self.old.frozen():
@@ -80,6 +83,7 @@ class SlowLink(FetchTest):
         self.assert_short(self.new)
 
     @pytest.mark.long
+    @pytest.mark.full_suite
     def test_a_removal_without_a_terminal_waits_300_seconds_at_most(self):
         self.net.all(rate=MEGABIT // 16)
         start, removal = time.monotonic(), self.begin_removal()
@@ -89,6 +93,7 @@ class SlowLink(FetchTest):
         self.assert_short(self.new)
 
     @pytest.mark.alone("a count is FINAL only if the peer responds in time")
+    @pytest.mark.full_suite
     def test_quota_counts_stay_final_at_one_megabit(self):
         def count(node):
             time.sleep(0.1)
@@ -121,6 +126,7 @@ class TwoHoles(FetchTest):
         return source, node
 
 
+@pytest.mark.full_suite
 class Damage(TwoHoles):
     def test_each_damaged_file_is_declared_and_fetched_again(self):
         def bit_at(fraction):
@@ -144,6 +150,7 @@ class Damage(TwoHoles):
         node.ctl("verify")
 
 
+@pytest.mark.full_suite
 class RandomFaults(TwoHoles):
     def check_reports(self):
         for node in self.nodes:

@@ -22,6 +22,7 @@ RATE = 80  # calls a second to each node in a storm
 
 
 class Network(Networked):
+    @pytest.mark.full_suite
     def test_nodes_far_apart_on_a_lossy_network_come_to_the_same_totals(self):
         members = self.hosts()
         self.net.all(delay=0.02, jitter=0.005, loss=0.03, duplicate=0.01, reorder=0.01)
@@ -52,6 +53,7 @@ class Network(Networked):
         self.assertEqual(a.total("load"), calls)
         self.assertSameBytes([a, b, c])
 
+    @pytest.mark.full_suite
     def test_a_third_node_passes_on_what_two_cannot_say_to_each_other(self):
         a, b, c = self.hosts()
         calls = 0
@@ -69,6 +71,7 @@ class Network(Networked):
         self.assertSame([a, b, c])
         self.assertSameBytes([a, b, c])
 
+    @pytest.mark.full_suite
     def test_a_backlog_arrives_where_large_packets_are_dropped(self):
         """Many VPNs drop them without notifying the sender. The listener limits the segment size for any client."""
         a, b = self.hosts(2)
@@ -79,6 +82,7 @@ class Network(Networked):
         self.net.link(a.host, b.host, cut=False, largest=1280)
         eventually(lambda: [m.total("load") for m in (a, b)] == [400, 400], 10, "both have all")
 
+    @pytest.mark.full_suite
     def test_a_link_that_was_dead_for_long_is_back_within_seconds(self):
         """Nothing says that it is dead, and packets sent again come less and less often."""
         a, b = self.hosts(2)
@@ -108,6 +112,7 @@ class Network(Networked):
         self.assertEqual(a.status()["peers"]["cut_off"], 0, "not taken for strangers")
 
 
+@pytest.mark.full_suite
 class Slow(Networked):
     def test_a_checkpoint_over_a_slow_link_goes_on_where_it_was_interrupted(self):
         """A node has lost its disk, and the others' logs do not reach back: it needs their checkpoint. It reached no
@@ -282,6 +287,7 @@ class Wire(Networked):
         self.assertSame(members)
 
 
+@pytest.mark.full_suite
 class Addresses(Networked):
     def test_peers_are_found_by_name_and_by_IPv6_and_followed_when_they_move(self):
         net = self.network(3)
@@ -371,6 +377,7 @@ class Addresses(Networked):
         self.assertEqual(len(re.findall("cannot listen", a.log())), 1)
 
 
+@pytest.mark.full_suite
 class Storms(Networked):
     """Long runs: TALLY_MINUTES=10 pytest tests/servers/replication/test_network.py::Storms; see storm.py."""
 

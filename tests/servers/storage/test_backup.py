@@ -81,6 +81,7 @@ class UnderLoad(Backups):
         self.assertNotEqual(last["stream"], told["position"]["stream"], "a new stream")
         self.assertEqual(last["block"], 1)
 
+    @pytest.mark.full_suite
     def test_segments_that_come_and_go_meanwhile_disturb_no_backup_and_it_no_call(self):
         node = self.counted(1, log=ROTATING)
         first, number = [], 0
@@ -106,6 +107,7 @@ class UnderLoad(Backups):
         other.start()
         self.assertEqual(call(other, "count", ["votes"]).number, held + 1)
 
+    @pytest.mark.full_suite
     def test_killed_at_any_moment_it_leaves_nothing_that_looks_whole_and_the_next_one_clears_up(self):
         node = self.counted(1, log="segment-size = 16m")  # Copying it takes long enough to be interrupted.
         self.load(node)
@@ -132,6 +134,7 @@ class UnderLoad(Backups):
             self.assertEqual(told["counts"], 4001)
         self.assertEqual(sorted(os.listdir(self.folder)), ["b0", "b1", "n", "whole"])
 
+    @pytest.mark.full_suite
     def test_killed_before_it_has_its_name_it_is_cleared_away_and_a_backup_of_such_a_name_is_not(self):
         node = self.counted(1)
         self.backup(node, "b")
@@ -145,6 +148,7 @@ class UnderLoad(Backups):
         self.assertEqual(sorted(os.listdir(self.folder)), ["b", "n"])
         run(TALLYCTL, "-d", self.path("b"), "verify")
 
+    @pytest.mark.full_suite
     def test_ctrl_c_takes_away_what_was_begun(self):
         node = self.counted(1)
         self.load(node, 20000)
@@ -507,6 +511,7 @@ class Restore(Backups):
         self.assertRegex(out, r"(?m)^skipped +9 numbers on 1 counter:")
         self.assertEqual(run(TALLYCTL, "-d", self.path("state"), "get", "votes").stdout, "29\n")
 
+    @pytest.mark.full_suite
     def test_killed_at_any_moment_it_is_no_state_directory_until_it_is_done_again(self):
         node = self.counted()
         self.load(node, 10000)
@@ -543,6 +548,7 @@ class Restore(Backups):
 
 
 class InACluster(Cluster):
+    @pytest.mark.full_suite
     def test_a_node_that_is_restored_rejoins_and_the_totals_meet(self):
         a, b, c = self.cluster()
         self.assertEqual(self.load(b).result()[0], 0)

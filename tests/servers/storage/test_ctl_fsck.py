@@ -66,6 +66,7 @@ class Fsck(Cluster):
             self.assertEqual(code, 1)
             self.assertEqual(snapshot(os.path.join(node.state, "log")), before)
 
+    @pytest.mark.full_suite
     def test_verify_finds_a_flipped_bit_anywhere(self):
         node = self.node(scripts="", log="segment-size = 1m\n").start()
         self.load(node, 6000)
@@ -89,6 +90,7 @@ class Fsck(Cluster):
                 with open(path, "r+b") as file:
                     file.write(whole)
 
+    @pytest.mark.full_suite
     def test_what_it_says_of_each_damage_is_true(self):
         node = self.history()
         kept = node.state + ".kept"

@@ -51,6 +51,7 @@ class Limits(FetchTest):
         eventually(lambda: not new.files(), 30, "the files are deleted")
         self.assert_short(new)
 
+    @pytest.mark.full_suite
     def test_fetched_files_give_way_to_the_nodes_own_segments(self):
         source = self.source(2)
         self.wait_fetched(new := self.newcomer(source, keep_size="4m"))
@@ -65,6 +66,7 @@ class Limits(FetchTest):
         self.assert_short(new)
         self.assert_healthy(new)
 
+    @pytest.mark.full_suite
     def test_the_fetch_takes_half_of_the_free_space_above_a_gibibyte_and_continues_when_there_is_more(self):
         disk = self.small_disk((1024 + 8) * MIB)
         new = self.newcomer(self.source(5), disk=disk)
@@ -76,6 +78,7 @@ class Limits(FetchTest):
         run("mount", "-o", "remount,size=2g", disk)
         self.wait_fetched(new)
 
+    @pytest.mark.full_suite
     def test_fetched_files_expire_and_are_not_fetched_again(self):
         source = self.source(keep_time="400d")
         self.wait_fetched(new := self.newcomer(source))
@@ -88,6 +91,7 @@ class Limits(FetchTest):
 
 
 class Archives(FetchTest):
+    @pytest.mark.full_suite
     def test_history_comes_from_an_archive_moves_to_one_and_is_passed_on_from_there(self):
         first, second = (tempfile.mkdtemp(dir=self.folder) for _ in range(2))
         source = self.source(2, archive=first)
@@ -101,6 +105,7 @@ class Archives(FetchTest):
         self.assertEqual(new.wait_fetch("complete")["missing_blocks"], 0)
         self.wait_fetched(self.newcomer(new, "third"))
 
+    @pytest.mark.full_suite
     def test_history_beyond_keep_size_is_archived(self):
         new = self.newcomer(self.source(4), archive=tempfile.mkdtemp(dir=self.folder), keep_size="2m")
         self.wait_complete(new)
@@ -168,6 +173,7 @@ class Erasure(FetchTest):
         new.reload(**ERASING)
         self.wait_fetched(new)
 
+    @pytest.mark.full_suite
     def test_a_fetched_number_is_erased_by_the_deadline_of_its_call_and_does_not_return(self):
         source = self.source_with_a_forgotten_number()
         since = self.clock.now() - HOUR
@@ -183,6 +189,7 @@ class Erasure(FetchTest):
         self.assert_complete(new, since)
         self.assert_short(new)
 
+    @pytest.mark.full_suite
     def test_an_erasing_node_fetches_nothing_that_is_past_its_deadline(self):
         source = self.source_with_a_forgotten_number()
         new = self.newcomer(source, keep_time="2d", erase_history="yes")

@@ -51,6 +51,7 @@ class Rot(Cluster):
         a.ctl("fsck")
         a.ctl("verify")
 
+    @pytest.mark.full_suite
     def test_what_status_and_fsck_say_to_do_is_true(self):
         a, b, c = self.cluster(3, log="segment-size = 1m\nkeep-size = 0")
         a.count("load")
@@ -88,6 +89,7 @@ class Rot(Cluster):
         self.assertIsNone(a.status()["damaged"])
         self.assertEqual(a.log().count("damaged at offset"), 1)
 
+    @pytest.mark.full_suite
     def test_a_third_node_passes_on_what_has_rotted_at_another(self):
         a, b, c = self.cluster(3, log="segment-size = 1m\nkeep-size = 0")
         a.count("load")

@@ -17,7 +17,7 @@ from support.harness import BIN, eventually, run
 COPY = os.path.join(os.path.dirname(BIN), "component")
 PROGRAMS = os.path.join(COPY, "build", "bin")
 
-pytestmark = [pytest.mark.cluster,
+pytestmark = [pytest.mark.cluster, pytest.mark.full_suite,
               pytest.mark.skipif(not os.path.isdir(COPY), reason="run sh tests/component/add.sh build/component first")]
 
 
