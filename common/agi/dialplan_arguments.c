@@ -211,10 +211,10 @@ bool argument_is_from_caller(const struct agi_env *env, const struct agi_text *a
     return false;
 }
 
-/* Returns true if the caller's number is "anonymous" (RFC 3323) or a row of digits that
- * stands for it, and the call has that text nowhere else. An equal key then comes from
- * ${CALLERID(num)}. Words such as "private" or "0" could as well be a key of the dialplan,
- * as could the name of PJSIP's anonymous endpoint. */
+/* Returns true if the caller ID is a placeholder for a withheld number: "anonymous" (RFC 3323),
+ * or digits that stand for it. A key with that text must then come from ${CALLERID(num)}.
+ * That does not follow if the dialplan could have the text from elsewhere, so this returns false for
+ * "private" or "0", and if another variable contains it, such as the name of an anonymous channel. */
 static bool is_placeholder_number(const struct agi_env *env)
 {
     static const enum agi_name others[] = {AGI_CHANNEL,   AGI_ACCOUNTCODE, AGI_CONTEXT,

@@ -262,9 +262,9 @@ bool call_voter_apply_once(struct call *call, const struct script_step *step,
 
 /* ---- of= ---- */
 
-bool call_voter_apply_of(struct call *call, const struct agi_text *text,
-                         enum argument_source source, struct msg_request *request,
-                         char buffer[OF_MAX_BYTES])
+bool call_set_request_key(struct call *call, const struct agi_text *text,
+                          enum argument_source source, struct msg_request *request,
+                          char buffer[OF_MAX_BYTES])
 {
     const bool is_limit = request->verb == VERB_LIMIT || request->verb == VERB_FREE ||
                           request->verb == VERB_COUNT || request->verb == VERB_GET;

@@ -17,8 +17,8 @@ bool call_voter_apply_once(struct call *call, const struct script_step *step,
 /* Sets the key of *request, whose verb must be set, from the value of of=. The key is
  * copied to `buffer`, and is empty for a caller without a number. Returns false, with
  * ${error} set, if the key is invalid. */
-bool call_voter_apply_of(struct call *call, const struct agi_text *text,
-                         enum argument_source source, struct msg_request *request,
-                         char buffer[OF_MAX_BYTES]);
+bool call_set_request_key(struct call *call, const struct agi_text *text,
+                          enum argument_source source, struct msg_request *request,
+                          char buffer[OF_MAX_BYTES]);
 
 #endif

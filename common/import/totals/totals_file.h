@@ -30,7 +30,7 @@ struct totals_file_sum {
 struct totals_file {
     struct lines lines;
     struct survey survey;
-    bool is_table; /* its columns were chosen, and it is not in the plain format */
+    bool is_table; /* False if each line has only a name and then a total. */
     size_t name_column, total_column;
     struct csv_row row;
     unsigned header_line; /* line number of the header; 0 if there is none */

@@ -33,8 +33,8 @@ struct skips {
     uint64_t scanned_segment, scanned_check;
 };
 
-/* Decodes into an empty list, with empty chains. The list stays empty after an error.
- * Errors: ERR_CORRUPT, ERR_MEMORY */
+/* Decodes the payload of SKIPS_FILE into *skips, which must be empty. The skips get no chunks.
+ * Errors: ERR_CORRUPT, ERR_MEMORY. Both leave *skips empty. */
 enum err skips_decode(struct skips *skips, struct reader payload);
 /* Reads SKIPS_FILE into an empty list. Errors: as record_load() */
 enum err skips_load(struct skips *skips, struct disk *disk);

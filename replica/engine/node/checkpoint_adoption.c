@@ -74,7 +74,7 @@ static bool is_idle(const struct adoption *a)
 
 /* Returns how many bytes of log to replay in this slice. That is at least twice what was
  * appended since the previous slice, so that replay always catches up. */
-static uint64_t slice_bytes(struct adoption *a, size_t items)
+static uint64_t replay_budget_bytes(struct adoption *a, size_t items)
 {
     const uint64_t slice = (uint64_t)items * ITEM_BYTES, end = log_end(a->wal),
                    grown = 2 * (end - a->seen_lsn);
@@ -101,7 +101,7 @@ static enum err replay_slice(struct adoption *a, size_t items,
                              enum err (*apply)(struct core *core, const uint8_t *bytes,
                                                size_t len))
 {
-    uint64_t from, bytes = slice_bytes(a, items);
+    uint64_t from, bytes = replay_budget_bytes(a, items);
     struct wal_frame frame;
     enum err err = ERR_OK;
 

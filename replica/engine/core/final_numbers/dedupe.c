@@ -211,7 +211,7 @@ static bool may_have_purge_marker(const struct core *core)
     return id_is_zero(&forgotten) || core_final(core)->purge.step != PURGE_DONE;
 }
 
-void core_add_id_ops(struct core *core, struct kv_txn *txn)
+void core_claim_request_ids(struct core *core, struct kv_txn *txn)
 {
     struct final *f = core_final(core);
     struct dedupe *d = &f->dedupe;

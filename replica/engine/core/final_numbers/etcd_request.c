@@ -144,7 +144,7 @@ static void build_claim(struct core *core, struct kv_txn *txn)
         add_claim_ops(core, entry, txn);
     }
     txn->otherwise_count = add_read_ops(core, f->otherwise);
-    core_add_id_ops(core, txn);
+    core_claim_request_ids(core, txn);
     core_add_lease_record_op(core, txn);
     assert(txn->compare_count <= KV_OPS_MAX && txn->then_count <= KV_OPS_MAX &&
            txn->otherwise_count <= KV_OPS_MAX);

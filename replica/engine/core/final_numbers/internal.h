@@ -447,7 +447,7 @@ bool core_plan_claim(struct core *core, struct txn_counter *entry, size_t max_id
 /* Appends ops for the request ids in dedupe.ids to a CLAIM, the transaction that reserves
  * FINAL numbers. It puts a key for each id; if one already exists, it fails and reads
  * them all instead. */
-void core_add_id_ops(struct core *core, struct kv_txn *txn);
+void core_claim_request_ids(struct core *core, struct kv_txn *txn);
 /* Logs the FINAL number of each voter, and each request whose id may reach several nodes,
  * that a successful etcd transaction numbered, so that all nodes learn them. `reg` is the
  * value that it wrote to this node's key for the counter, and `total` the counter's total
