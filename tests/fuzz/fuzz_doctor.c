@@ -159,6 +159,7 @@ static void check_configuration(char *text)
     FILE *file = fmemopen(text, strlen(text) + 1, "r");
     json_t *entries = json_object(), *reported;
     struct config_file listed;
+    bool warned;
 
     if (file == NULL)
         abort();
@@ -173,8 +174,11 @@ static void check_configuration(char *text)
     tone_check(&d, text);
     emergency_check_overload(&d, text, false);
     emergency_check_routes(&d, dialplan_read_all(&console));
-    reported = emergency_check_listed(&d, &console, entries);
-    emergency_check_reach(&d, &console, entries, reported);
+    reported = json_object();
+    json_array_clear(d.lines);
+    warned = emergency_check_listed(&d, &console, entries, reported);
+    warned |= emergency_check_reach(&d, &console, entries, reported);
+    assert(warned == (json_array_size(d.lines) > 0));
     json_decref(reported);
     emergency_check_unlisted(&d, &console, entries);
     emergency_check_trunks(&d, &console);

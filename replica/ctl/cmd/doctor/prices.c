@@ -15,13 +15,14 @@
 /* This covers the current month and the last. */
 static const uint64_t recent_ms = UINT64_C(62) * 24 * 60 * 60 * 1000;
 
-/* Removes the route from d->billed_routes, so that it is named only once. */
-static void warn_of_calls(struct doctor *d, const char *name, const struct charge *charge)
+/* Removes the route from d->billed_routes, so that it is named only once. This function and the
+ * next two return true if they have warned. */
+static bool warn_of_calls(struct doctor *d, const char *name, const struct charge *charge)
 {
     const char *route = *name != '\0' ? name : PRICE_NO_ROUTE;
 
     if (charge->unpriced == 0)
-        return;
+        return false;
     (void)json_object_del(d->billed_routes, route);
     doctor_warn(d, CHECK,
                 "no price applies to %" PRIu64
@@ -30,15 +31,17 @@ static void warn_of_calls(struct doctor *d, const char *name, const struct charg
                 charge->unpriced, quantity_plural(charge->unpriced),
                 *name != '\0' ? "on the route " : "without a route", name, route,
                 charge->predates_price ? " --since TIME --force" : "");
+    return true;
 }
 
-static void check_calls(struct doctor *d, const struct prices *prices,
+static bool check_calls(struct doctor *d, const struct prices *prices,
                         const struct history_node *node)
 {
     struct event_selection selection = {
         .options = history_whole_log(d->ctl, HISTORY_PROBLEM_ANY)};
     struct range_bill total = {0};
     struct bill_result result;
+    bool warned = false;
 
     selection.options.filter = (struct history_filter){
         .has_since = true,
@@ -48,30 +51,36 @@ static void check_calls(struct doctor *d, const struct prices *prices,
         !phone_bills_add_up(&result.bills, &total)) {
         doctor_warn(d, CHECK,
                     "cannot read the log to check that recent calls have a price");
+        warned = true;
     } else if (total.routes.charge.unpriced != 0) {
         for (size_t i = 0; i < total.routes.count; i++)
             if (*total.routes.at[i].name != '\0')
-                warn_of_calls(d, total.routes.at[i].name, &total.routes.at[i].charge);
-        warn_of_calls(d, "", &total.routes.rest_charge);
+                warned |=
+                    warn_of_calls(d, total.routes.at[i].name, &total.routes.at[i].charge);
+        warned |= warn_of_calls(d, "", &total.routes.rest_charge);
     }
     route_sums_clear(&total.routes);
     bill_result_clear(&result);
+    return warned;
 }
 
-static void check_dialplan(struct doctor *d, const struct prices *prices, uint64_t now_ms)
+static bool check_dialplan(struct doctor *d, const struct prices *prices, uint64_t now_ms)
 {
     const char *route;
     json_t *site;
+    bool warned = false;
 
     json_object_foreach(d->billed_routes, route, site)
     {
-        if (!price_is_valid(prices_find(prices, json_string_value(site), route, now_ms)))
-            doctor_warn(
-                d, CHECK,
-                "the route %s has no price, so a bill with its calls will have no "
-                "charge: run tallyctl price '%s' PRICE",
-                route, route);
+        if (price_is_valid(prices_find(prices, json_string_value(site), route, now_ms)))
+            continue;
+        doctor_warn(d, CHECK,
+                    "the route %s has no price, so a bill with its calls will have no "
+                    "charge: run tallyctl price '%s' PRICE",
+                    route, route);
+        warned = true;
     }
+    return warned;
 }
 
 void doctor_price_of_route(struct doctor *d, const char *check, const char *site,
@@ -102,21 +111,21 @@ void doctor_price_of_route(struct doctor *d, const char *check, const char *site
 
 void doctor_prices(struct doctor *d)
 {
-    const size_t lines = json_array_size(d->lines);
     struct history_node node = {.peers = NULL};
     struct prices prices = {0};
 
     if (doctor_can_list(d, PRICES_LIST) &&
         bill_charges_read_prices(d->ctl, &prices) == CTL_OK && prices_are_set(&prices) &&
         history_get_node(d->ctl, &node) == CTL_OK) {
-        if (d->counts_no_minutes)
-            doctor_warn(d, CHECK, UNBILLED_WHAT " is empty: " UNBILLED_REMEDY);
-        else if (d->billed_routes == NULL && json_get_true(d->status, "not_billed"))
-            doctor_warn(d, CHECK,
-                        UNBILLED_WHAT " was empty at a recent call: " UNBILLED_REMEDY);
-        check_calls(d, &prices, &node);
-        check_dialplan(d, &prices, node.now_ms);
-        if (json_array_size(d->lines) == lines)
+        bool warned = d->counts_no_minutes || (d->billed_routes == NULL &&
+                                               json_get_true(d->status, "not_billed"));
+
+        if (warned)
+            doctor_warn(d, CHECK, UNBILLED_WHAT " %s: " UNBILLED_REMEDY,
+                        d->counts_no_minutes ? "is empty" : "was empty at a recent call");
+        warned |= check_calls(d, &prices, &node);
+        warned |= check_dialplan(d, &prices, node.now_ms);
+        if (!warned)
             doctor_say(d, CHECK, NULL, "all %srecent calls have a price%s",
                        d->billed_routes != NULL && !d->has_hidden_routes
                            ? "billed routes and "

@@ -177,14 +177,13 @@ static void check_limits(struct doctor *d, const char *globals, bool has_context
 static void check_own_emergency_routes(struct doctor *d, struct dialplan_console *console,
                                        const json_t *entries, bool has_rules)
 {
-    const size_t lines = json_array_size(d->lines);
-    json_t *reported = emergency_check_listed(d, console, entries);
+    json_t *reported = json_object();
+    bool warned = emergency_check_listed(d, console, entries, reported);
 
     if (has_rules)
-        emergency_check_reach(d, console, entries, reported);
+        warned |= emergency_check_reach(d, console, entries, reported);
     /* A route that is missing, or that calls miss, already has its warning. */
-    if (has_rules && json_array_size(d->lines) == lines &&
-        emergency_has_route(dialplan_read_all(console)))
+    if (has_rules && !warned && emergency_has_route(dialplan_read_all(console)))
         emergency_check_unlisted(d, console, entries);
     emergency_check_trunks(d, console);
     if (has_rules)

@@ -20,13 +20,13 @@ void emergency_check_route_order(struct doctor *d, const struct route_table *tab
 /* These three are for plain Asterisk. The keys of `entries` are the contexts in which calls begin. */
 
 /* Warns of the country table's emergency numbers that phones cannot call, that ring a phone, or that
- * pass the rules. Returns a new object, which maps each context with a warning to an object whose
- * keys are those numbers. */
-json_t *emergency_check_listed(struct doctor *d, struct dialplan_console *console,
-                               const json_t *entries);
-/* Warns of each context in which an emergency number misses its route, unless `reported`, the
- * result of emergency_check_listed(), has that number. */
-void emergency_check_reach(struct doctor *d, struct dialplan_console *console,
+ * pass the rules. Adds each such context to `reported`, with an object whose keys are those numbers.
+ * Returns true if it has warned. */
+bool emergency_check_listed(struct doctor *d, struct dialplan_console *console,
+                            const json_t *entries, json_t *reported);
+/* Warns of each context in which an emergency number misses its route, unless `reported` has that
+ * number. Returns true if it has warned. */
+bool emergency_check_reach(struct doctor *d, struct dialplan_console *console,
                            const json_t *entries, const json_t *reported);
 /* If the dialplan lists no emergency numbers, warns of each context in which phones can call
  * neither 112 nor 911, or else reports that no other number was checked. */

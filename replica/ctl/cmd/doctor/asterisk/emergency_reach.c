@@ -36,14 +36,14 @@ static void report(struct doctor *d, const char *context, const char *number,
  * `others` checked instead, of which one must work: the rest may be another site's. It may also be
  * a trunk's context, so without an outbound route, only a fate of at least `least` is reported.
  * The keys of `reported` are numbers that already have a warning for this context.
- * Returns true if phones seem to dial in this context. */
+ * Sets *has_phones if phones seem to dial in this context. Returns true if it has warned. */
 static bool check_context(struct doctor *d, struct dialplan_console *console,
                           const char *context, json_t *others, enum call_fate least,
-                          const json_t *reported)
+                          const json_t *reported, bool *has_phones)
 {
     json_t *included = dialplan_includes(console, context), *own = json_object(), *unused;
     struct emergency_call worst = {.fate = CALL_MARKED};
-    bool is_outbound = false, one_works = false, has_own;
+    bool is_outbound = false, one_works = false, has_own, warns;
     char sample[DIAL_NUMBER_SIZE];
     const char *name, *worst_number = NULL;
 
@@ -73,20 +73,23 @@ static bool check_context(struct doctor *d, struct dialplan_console *console,
             }
         }
     }
-    if (worst.fate != CALL_MARKED && (has_own || !one_works) && !console->failed)
+    warns = worst.fate != CALL_MARKED && (has_own || !one_works) && !console->failed;
+    if (warns)
         report(d, context, worst_number, &worst);
     json_decref(included);
     json_decref(own);
-    return worst.fate != CALL_MARKED || (one_works && (others != NULL || is_outbound));
+    *has_phones |=
+        worst.fate != CALL_MARKED || (one_works && (others != NULL || is_outbound));
+    return warns;
 }
 
-void emergency_check_reach(struct doctor *d, struct dialplan_console *console,
+bool emergency_check_reach(struct doctor *d, struct dialplan_console *console,
                            const json_t *entries, const json_t *reported)
 {
     const struct listing all = dialplan_read_all(console);
     json_t *numbers = json_object();
     char name[DIALPLAN_NAME_SIZE];
-    bool has_phones = json_object_size(reported) > 0;
+    bool has_phones = json_object_size(reported) > 0, warned = false;
 
     emergency_add_routed_numbers(console, all, numbers);
     /* If no context is clearly the phones', it may be one in which nothing can be decided. */
@@ -96,8 +99,9 @@ void emergency_check_reach(struct doctor *d, struct dialplan_console *console,
             const bool is_entry =
                 json_object_get(entries, dialplan_copy(name, l.context));
 
-            has_phones |= check_context(d, console, name, is_entry ? numbers : NULL,
-                                        least, json_object_get(reported, name));
+            warned |= check_context(d, console, name, is_entry ? numbers : NULL, least,
+                                    json_object_get(reported, name), &has_phones);
         }
     json_decref(numbers);
+    return warned;
 }
