@@ -147,19 +147,25 @@ static bool may_be_same_call(const struct plan *p, const struct event *other)
     return overlaps(p, other) || overlaps(p, &original);
 }
 
-static json_t *describe_overlap(const struct event *other)
+static json_t *refuse_overlap(const struct event *other)
 {
     const struct call_interval call = call_interval_of_count(other);
-    char key[CALL_KEY_SIZE], time[TIME_TEXT_SIZE];
+    const char *remedy = other->is_estimate
+                             ? "If that is the same call, change its length"
+                             : "If that is the same call, keep only that one";
+    char key[CALL_KEY_SIZE], time[TIME_TEXT_SIZE], cause[CALL_KEY_SIZE + 128];
 
     time_text_plain(call.start_ms, time);
-    return json_sprintf(
-        "nothing was changed: it overlaps the phone's call %s, which was answered at %.19s and %s %u s. "
-        "If that is the same call, %s. Otherwise repeat this with force",
-        call_key_format(call_key_of(other), key), time,
-        other->is_estimate ? "is estimated at" : "lasted",
-        (unsigned)((call.end_ms - call.start_ms) / 1000),
-        other->is_estimate ? "change its length" : "keep only that one");
+    snprintf(cause, sizeof cause,
+             "it overlaps the phone's call %s, which was answered at %.19s and %s %u s",
+             call_key_format(call_key_of(other), key), time,
+             other->is_estimate ? "is estimated at" : "lasted",
+             (unsigned)((call.end_ms - call.start_ms) / 1000));
+    return json_pack(
+        "{s:s, s:o, s:s, s:s}", "type", "overlaps", "error",
+        json_sprintf("nothing was changed: %s. %s. Otherwise repeat this with force",
+                     cause, remedy),
+        "cause", cause, "remedy", remedy);
 }
 
 /* Asterisk's record of a call replaces one that was added from elsewhere, like a report. */
@@ -176,7 +182,7 @@ static void check_overlap(struct plan *p, const struct event *other)
                 memcpy(p->note.to, its->to, sizeof its->to);
         }
     } else if (p->overlap == NULL) {
-        p->overlap = describe_overlap(other);
+        p->overlap = refuse_overlap(other);
     }
 }
 
@@ -267,7 +273,7 @@ static json_t *check_and_plan(struct plan *p, const struct call_search *search)
     if (!call_search_read(search, check_event, p))
         return NULL;
     if (p->overlap != NULL && !is_forced)
-        return refuse("overlaps", json_incref(p->overlap));
+        return json_incref(p->overlap);
     if (p->is_placed && is_forced && p->note.origin == CALL_ADDED &&
         (p->overlap != NULL || !p->found.exists))
         p->note.origin = CALL_ADDED_FORCED;

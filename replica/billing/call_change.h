@@ -9,9 +9,10 @@
  * "stored", the value of that key's note. It may have "add", the note of a missing call; "seconds";
  * "to"; and the flags "waive", "undo" and "force".
  *
- * Returns the plan for the second request. That is a refusal, with "type" and "error", or else
- * {"key", "value": the note to store, if any, "old_ms": the time of the one that it replaces, "call":
- * the corrected call, if any, "credit": the "phone" and "name" of any total that has paid for it}.
+ * Returns the plan for the second request. That is a refusal, with "type", "error" and perhaps "cause"
+ * and "remedy", or else {"key", "value": the note to store, if any, "old_ms": the time of the one that it
+ * replaces, "call": the corrected call, if any, "credit": the "phone" and "name" of any total that has
+ * paid for it}.
  * Returns NULL if the log cannot be read, and reports that to the host. */
 json_t *call_change_plan(struct history_host host, const struct history_node *node,
                          const json_t *change);

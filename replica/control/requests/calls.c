@@ -178,8 +178,11 @@ static json_t *carry_out(const struct control_view *view, const json_t *json,
     if (strcmp(type, REFUSAL_TYPE_NOT_FOUND) == 0 ||
         strcmp(type, REFUSAL_TYPE_TOO_LARGE) == 0)
         return json_copy((json_t *)plan);
-    if (*type != '\0')
-        return phone_request_conflict(type, json_get_text(plan, "error", ""));
+    if (*type != '\0') {
+        response = phone_request_conflict(type, json_get_text(plan, "error", ""));
+        (void)json_object_update_missing(response, (json_t *)plan);
+        return response;
+    }
     wanted = parse(key, phone_text(value));
     if (!call_key_parse((struct slice){key, strlen(key)}, &parsed) ||
         (*value != '\0' &&

@@ -1,5 +1,5 @@
 // The dialog that corrects a call of a statement, or adds a missing one. The node decides what is allowed.
-import {HISTORY_TIMEOUT_MS, may, problemType, request} from "./api.js";
+import {HISTORY_TIMEOUT_MS, may, problemType, refusalText, request} from "./api.js";
 import {$, confirmAction, element, notifyWritten, openDialog, plural, questionsOf, refresh, showError} from "./dom.js";
 import {MINUTES_QUOTA} from "./quota_totals.js";
 import {durationText} from "./statement_sheet.js";
@@ -71,7 +71,7 @@ function open(title, call, save) {
     openDialog(dialog, () => save(false).catch(error => {
         if (problemType(error) !== "overlaps")
             throw error;
-        return ask(error.message.replace(/ Otherwise.*/, "")) ? save(true) : false;
+        return ask(refusalText(error)) ? save(true) : false;
     }));
 }
 

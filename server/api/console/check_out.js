@@ -1,5 +1,5 @@
 // The dialogs that check a guest out and undo that. Each sends one request, which is safe to repeat.
-import {HISTORY_TIMEOUT_MS, may, newIdempotencyKey, problemType, request, sentence} from "./api.js";
+import {HISTORY_TIMEOUT_MS, may, newIdempotencyKey, problemType, refusalText, request} from "./api.js";
 import {$, confirmAction, element, formatTime, notifyWritten, offerUndo, plural, setText, urlOptions,
         viewUrl} from "./dom.js";
 import {revealLastStay} from "./last_stay.js";
@@ -54,9 +54,6 @@ const callWarning = ({calls, phone}) => calls === 0 ? "" : element(
     "p", {className: "banner"},
     `The phone ${phone.calls.length > 0 ? "has" : "may have"} ${plural(calls, "call")} in progress, which the ` +
     "amounts below do not include. A call is charged when it ends, so wait until then, or it is not collected.");
-
-/** Returns the cause and the remedy of the node's refusal. @param {any} error An ApiError. */
-export const refusalText = ({message, problem: {cause, remedy}}) => cause ? sentence(`${cause}. ${remedy}`) : message;
 
 /** @param {Preview} preview */
 function warningsOf(preview) {

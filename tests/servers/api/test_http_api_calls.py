@@ -35,7 +35,10 @@ class Calls(CallsTest):
     def test_corrections_are_on_bills_stays_and_statements(self):
         missing = {"phone": "202", "answered": int(time.time() * 1000) - 4000, "seconds": 60, "route": "abroad"}
         added = self.http("POST", "calls", missing, user="billing")
-        self.assertEqual(self.http("PUT", f"calls/{self.key}?to=202", code=409)["type"], "overlaps")
+        refusal = self.http("PUT", f"calls/{self.key}?to=202", code=409)
+        self.assertEqual((refusal["type"], refusal["remedy"]),
+                         ("overlaps", "If that is the same call, keep only that one"))
+        self.assertRegex(refusal["cause"], f"^it overlaps the phone's call {added['key']}, .* lasted 60 s$")
         moved = self.http("PUT", f"calls/{self.key}?to=202&seconds=121&force=true&reason=x", user="billing")
         self.assertEqual((moved["call"]["corrected"], moved["refund"]["amount"]), ("length moved", 1))
         self.assertNotIn("030123", str(moved))

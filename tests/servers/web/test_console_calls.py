@@ -1,5 +1,7 @@
 """A statement's calls can be corrected and added by a token that has the right."""
 
+import re
+
 from support.corrected_calls import billed
 from support.hotel_console import HotelConsoleTest
 from support.http_api import token
@@ -44,7 +46,7 @@ class Corrections(HotelConsoleTest):
         self.click("#statement-add")
         self.window.run("document.querySelector('#call [name=answered]').value = '2027-03-08T08:59:00'")
         self.save(duration="2:05", route="abroad")
-        self.wait_text("#call .question", "overlaps")
+        self.wait("#call .question", lambda texts: re.fullmatch(r"It overlaps .* keep only that one\.", "".join(texts)))
         self.click("#call .primary")
         self.wait_text("#statement .calls", "Added")
         self.click(CALL)
