@@ -12,6 +12,7 @@
 #include "server/history/events_response.h"
 #include "server/history/operation_response.h"
 #include "server/history/report_response.h"
+#include "server/history/route_response.h"
 #include "server/history/statement_response.h"
 #include "server/history/stays_response.h"
 #include "server/history/today_response.h"
@@ -24,6 +25,8 @@ static json_t *run_query(struct history_context *c)
         return history_stays_response(c);
     if (c->query.is_operation)
         return history_operation_response(c);
+    if (c->query.is_route_check)
+        return history_route_response(c);
     if (c->query.is_bill)
         return history_bill_response(c);
     if (c->query.is_statement)

@@ -32,3 +32,8 @@ bool history_rights_allow(const struct conf_tokens *rights, const char *name, si
     return conf_token_allows(rights, rights->token, CONF_RIGHT_HISTORY, name, len) &&
            conf_token_allows(rights, rights->token, CONF_RIGHT_READ, name, len);
 }
+
+bool history_rights_see(const void *rights, const char *name)
+{
+    return history_rights_allow(rights, name, strlen(name));
+}

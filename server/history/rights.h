@@ -10,5 +10,7 @@
 void history_rights_load(struct conf_tokens *rights, const json_t *node);
 /* Returns true if the client has both history and read on the name. */
 bool history_rights_allow(const struct conf_tokens *rights, const char *name, size_t len);
+/* Does the same, as the function of a struct stay_viewer. */
+bool history_rights_see(const void *rights, const char *name);
 
 #endif

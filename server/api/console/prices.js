@@ -14,10 +14,11 @@ import {routesOf} from "./sheet_amounts.js";
  *            can_undo: boolean}} Price
  * @typedef {Price & {status: string, changed: boolean, message: string, standard_route?: boolean, replaces?: Price,
  *                    warnings?: {type: string, message: string}[]}} PriceChange
- * @typedef {{phone: string, route: string, lacksPrice: boolean}} RouteUse
+ * @typedef {{route: string, lacksPrice: boolean}} RouteUse
  */
 
-const RECENT_DAYS = 70;
+/** The dialog offers the routes on the bill of this time, which covers the current month and the last. */
+const LISTED_SINCE = "62d";
 /** A check-out stores its amount for whole months, and its stay may have begun long before. */
 const LOOK_BACK_MS = 92 * 24 * 3600 * 1000;
 
@@ -49,11 +50,11 @@ async function fetchUses() {
     if (!mayHistory(MINUTES_QUOTA))
         return null;
     /** @type {import("./bill_minutes.js").Bill} */
-    const {rows} = await request("GET", "bill", {since: `${RECENT_DAYS}d`, prices: true}, undefined,
+    const {rows} = await request("GET", "bill", {since: LISTED_SINCE, prices: true}, undefined,
                                  {timeoutMs: HISTORY_TIMEOUT_MS});
 
     return rows.flatMap(row => routesOf(row).map(({route, to_bill: toBill, unpriced = toBill}) =>
-        ({phone: row.of || "", route: route || NO_ROUTE, lacksPrice: unpriced > 0})));
+        ({route: route || NO_ROUTE, lacksPrice: unpriced > 0})));
 }
 
 /** @param {PriceChange} change */
@@ -200,12 +201,13 @@ async function load() {
 
 /** Returns a warning that the route may be misspelled, or "". @param {PriceChange} change */
 async function unusedRouteWarning(change) {
-    const uses = !change.standard_route && await recentUses, site = change.site || "";
-    const isUsed = !uses ||
-        uses.some(use => use.route.toLowerCase() === change.route && use.phone.toLowerCase().startsWith(site));
+    if (change.standard_route || !mayHistory(MINUTES_QUOTA))
+        return "";
+    // A price can be set although the log cannot be read.
+    const {warning} = await request("GET", "prices/check", {route: change.route, site: change.site || ""}, undefined,
+                                    {timeoutMs: HISTORY_TIMEOUT_MS}).catch(() => ({warning: null}));
 
-    return isUsed ? "" : `No call has used the route ${subjectOf(change)} in the last ${RECENT_DAYS} days. ` +
-        "Check its spelling.";
+    return warning ? `${sentence(warning)} Check the spelling.` : "";
 }
 
 /** @param {Price} old @param {PriceChange} change */

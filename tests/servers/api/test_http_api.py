@@ -52,6 +52,7 @@ OPERATIONS = [
     ("GET", f"/v1/operations/{'1' * 32}?name=mine&previous=true", None, "history read"),
     ("GET", "/v1/reports/mine?month=this", None, "history read"),
     ("GET", "/v1/today", None, None),  # It needs history on any name, and lists only the permitted ones.
+    ("GET", "/v1/prices/check?route=x", None, None),  # So does this one.
     ("GET", "/v1/quotas?name=mine&sort=fullest", None, "read"),
     ("GET", "/v1/limits?name=mine", None, "read"),
     ("GET", "/v1/quotas?name=mine", None, "read"),

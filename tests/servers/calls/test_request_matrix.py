@@ -328,7 +328,7 @@ OTHER_ROUTES = {"GET /v1/reports/{name}", "GET /v1/events", "GET /v1/usage", "PO
                 "DELETE /v1/phone/allowances/{name}", "POST /v1/phone/check-out", "POST /v1/phone/check-out/undo",
                 "GET /v1/bill", "POST /v1/phone/remove", "GET /v1/prices", "PUT /v1/prices", "DELETE /v1/prices",
                 "POST /v1/phone/balances/{name}", "POST /v1/phone/label/correct", "GET /v1/operations/{id}",
-                "POST /v1/calls", "PUT /v1/calls", "DELETE /v1/calls",
+                "POST /v1/calls", "PUT /v1/calls", "DELETE /v1/calls", "GET /v1/prices/check",
                 "POST /v1/keys", "POST /v1/imports/{name}", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}
 
 

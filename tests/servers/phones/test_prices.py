@@ -6,6 +6,7 @@ import re
 import shlex
 import subprocess
 from pathlib import Path
+from urllib.parse import quote
 
 import pytest
 
@@ -124,11 +125,18 @@ class Commands(ServerTest):
         for words in "abroad", "national --prefix b-":
             self.assertIn("no price matches", self.run_ctl(f"price {words}").stdout)
 
+    def test_a_route_counts_as_used_through_the_next_month(self):
+        dial(self.pbx, "201", 1, "#7")
+        for days, is_unused in (61, False), (2, True):
+            self.clock.set(self.clock.now() + days * DAY)
+            done = run(TALLYCTL, "-d", self.pbx.state, "price", "#7", "0.10", "EUR", env=self.pbx.env)
+            self.assertEqual("no call has used" in done.stderr, is_unused)
+
     def test_a_route_without_a_price_is_never_free(self):
         dial(self.pbx, "201", 2, "national")
         dial(self.pbx, "201", 3, "#7")
         book(self.pbx, "201", 1)
-        self.assertIn("no call has used the route natoinal in the last 31 days. Calls have used national, #7",
+        self.assertIn("no call has used the route natoinal in the last 62 days. Calls have used national, #7",
                       self.run_ctl("price natoinal 0.10 EUR").stderr)
         self.run_ctl("price national 0.10")
         done = self.run_ctl("bill --of 201 --stay this")
@@ -269,6 +277,22 @@ class Http(FrontDesk):
         self.assertEqual(len(self.http("GET", "prices")["prices"]), 2)
         self.assertEqual([self.server.log().count(f': {change} of "abroad"') for change in ("price", "undo-price")],
                          [1, 1])
+        self.assert_described()
+
+    def test_http_and_tallyctl_warn_of_the_same_unused_routes(self):
+        dial(self.server, "201", 1, "#7")
+        dial(self.server, "b-201", 1, "#8")
+        meter(self.server, "201", 1, "card,per=none", route="#9", number="0305550100")
+        unused = "no call has used the route {} in the last 62 days. Calls have used {}".format
+        for route, site, warning in (("#7", "", None), ("#8", "", None), ("#8", "b-", None), ("#9", "", None),
+                                     ("mobile", "b-", None), ("#7", "b-", unused("#7 at the site b-", "#8")),
+                                     ("X", "", unused("x", "#7, #8, #9"))):
+            self.assertEqual(self.http("GET", f"prices/check?route={quote(route)}&site={site}"), {"warning": warning})
+            output = self.ctl(f"price '{route}' 0.10 EUR" + (site and f" --prefix {site}"))
+            self.assertEqual(re.findall("warning: (no call .*)", output), [warning] if warning else [])
+        self.assertEqual(self.http("GET", "prices/check?route=%239", user="desk")["warning"], unused("#9", "#7, #8"))
+        for wrong in "", "route=a/b", "route=x&site=B", "route=x&since=1d":
+            self.http("GET", f"prices/check?{wrong}", code=400)
         self.assert_described()
 
     def test_charges_need_the_option_a_price_and_the_right(self):

@@ -56,7 +56,8 @@ class Dialog(PricesTest):
         self.wait_rows("#bill tfoot .charge", "1.50 EUR")
 
         self.enter("abraod", "5")
-        self.wait_text("#prices .question", "No call has used the route abraod")
+        self.wait_text("#prices .question",
+                       "No call has used the route abraod in the last 62 days. Calls have used abroad.")
         self.check_both_layouts("prices")
         self.enter("abroad", "5")
         self.wait_rows("#prices .primary", "Only from now on")

@@ -5,15 +5,13 @@
 
 #include "common/text/quantity.h"
 #include "replica/billing/bill_query.h"
+#include "replica/billing/used_routes.h"
 #include "replica/ctl/cmd/doctor/doctor.h"
 #include "replica/ctl/lib/history/bill_charges.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/phones/unbilled.h"
 
 #define CHECK "prices"
-
-/* This covers the current month and the last. */
-static const uint64_t recent_ms = UINT64_C(62) * 24 * 60 * 60 * 1000;
 
 /* Removes the route from d->billed_routes, so that it is named only once. This function and the
  * next two return true if they have warned. */
@@ -45,7 +43,7 @@ static bool check_calls(struct doctor *d, const struct prices *prices,
 
     selection.options.filter = (struct history_filter){
         .has_since = true,
-        .since_ms = node->now_ms > recent_ms ? node->now_ms - recent_ms : 0};
+        .since_ms = node->now_ms > RECENT_CALLS_MS ? node->now_ms - RECENT_CALLS_MS : 0};
     if (bill_query_run(&selection, "", node, 0, (struct bill_options){.prices = prices},
                        &result) != ERR_OK ||
         !phone_bills_add_up(&result.bills, &total)) {
