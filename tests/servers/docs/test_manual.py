@@ -160,6 +160,19 @@ class Manual(ServerTest):
         node.kill()
         self.assertEqual(self.complete(*at, "get", "vo"), ["vote-1", "votes"])
 
+    def test_completion_takes_no_value_for_a_command(self):
+        commands = self.complete("tallyctl", "")
+        helps = "".join(run(TALLYCTL, *command, "--help").stdout for command in [[], *zip(commands)])
+        options = set(re.findall(r"(?m)^  (?:-\w, |    )(--[a-z-]{1,16}) \S", helps))  # Longer names fill the column.
+        self.assertLessEqual({"--run", "--notes", "--max"}, options)
+        line = [word for name in options for word in (name, "status")]
+        self.assertEqual(self.complete("tallyctl", *line, "--color", "=", "never", "config", "s"), ["show"])
+        self.assertEqual(self.complete("tallyctl", "--json", "config", "s"), ["show"])
+        self.assertEqual(self.complete("tallyctl", "--run", ""), [])
+        self.assertEqual(self.complete("tallyctl", "log", "--kind", "q"), ["quota"])
+        self.assertEqual(self.complete("tallyctl", "bill", "--by", "l"), ["label"])
+        self.assertEqual(self.complete("tallyctl", "log", "--notes", "--fol"), ["--follow"])
+
 
 class InstalledManual(ServerTest):
     """Tests the copy of deploy/docs that `cmake --install` creates."""
