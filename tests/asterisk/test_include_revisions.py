@@ -81,7 +81,7 @@ class Supported:
         self.load(self.includes, TALLY_SITE="b-")
         done = self.run_doctor(os.path.join(programs, "tallyctl"))
         self.assertIn("prefix of the phones: b-", done.stdout)
-        self.assertNotIn("older release", done.stdout)
+        self.assertNotRegex(done.stdout, "is from an earlier release|is older than")
 
 
 class OnAsterisk(Supported, RevisionTest):

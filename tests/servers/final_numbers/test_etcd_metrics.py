@@ -101,7 +101,7 @@ class EtcdMetrics(Cluster):
     def test_peers_reports_that_a_node_of_this_version_supports_final_numbers(self):
         node = self.start_pair(f"http://127.0.0.1:{free_port()}")[0]
         eventually(lambda: self.reads_epochs(node), 20, "the other node has said so")
-        self.assertNotIn("TOO OLD", node.ctl("peers").stdout)
+        self.assertNotIn("too old", node.ctl("peers").stdout)
 
     def doctor_findings(self, node):
         """Returns the etcd findings of tallyctl doctor as a list of (finding, suggested fix)."""

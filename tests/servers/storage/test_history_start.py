@@ -91,4 +91,4 @@ class HistoryStart(FetchTest):
         node.roll_back(image)
         node.wait_fetch("no_source")
         self.assertGreater(node.status()["history"]["start_ms"] / 1000, self.clock.now() - DAY)
-        self.assertNotIn("of log a day", node.ctl("status").stdout)
+        self.assertEqual(node.status()["history"]["forecast"]["bytes_per_day"], 0)

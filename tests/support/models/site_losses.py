@@ -190,7 +190,7 @@ class Sites(Company):
                 if "does not affect bills" not in gap["remedy"]:
                     self.billed_by_hand |= {each for each in self.lost if includes(gap, each)}
                 output = node.ctl("gaps", "--dismiss", gap["id"]).stdout
-                assert "this gap too" not in output, f"{context}: {output}"
+                assert output.startswith(f"Dismissed {gap['id']}") and output.count("\n") == 1, f"{context}: {output}"
                 wait_in_sync(*self.members)
                 dismissed.add(gap["id"])
                 self.verdicts[f"dismissed {gap['cause']}"] += 1
