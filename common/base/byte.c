@@ -162,11 +162,9 @@ void write_bytes(struct writer *w, const void *bytes, size_t len)
 
 static void write_little(struct writer *w, uint64_t v, size_t len)
 {
-    uint8_t bytes[8];
+    const uint64_t little = htole64(v);
 
-    for (size_t i = 0; i < len; i++)
-        bytes[i] = (uint8_t)(v >> (8 * i));
-    write_bytes(w, bytes, len);
+    write_bytes(w, &little, len);
 }
 
 void write_u8(struct writer *w, uint8_t v)

@@ -1,6 +1,7 @@
 #include "replica/history/call_note.h"
 
 #include <ctype.h>
+#include <endian.h>
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdarg.h>
@@ -27,10 +28,10 @@ static uint64_t largest_of(unsigned digits)
 
 struct call_key call_key_of_request(const struct id *id, uint64_t time_ms)
 {
-    uint64_t hash = 0;
+    uint64_t half[2], hash;
 
-    for (size_t i = 0; i < sizeof hash; i++)
-        hash = hash << 8 | (uint8_t)(id->byte[i] ^ id->byte[sizeof hash + i]);
+    memcpy(half, id->byte, sizeof half);
+    hash = be64toh(half[0] ^ half[1]);
     return (struct call_key){
         (hash ^ hash >> DIGIT_BITS * HASH_DIGITS) & largest_of(HASH_DIGITS),
         (uint32_t)min_u64(time_ms / 60000, largest_of(MINUTE_DIGITS))};

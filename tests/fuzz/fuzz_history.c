@@ -72,7 +72,7 @@ static void feed_block(struct run *run, struct reader *r)
     for (uint64_t i = 0; i < block.groups; i++)
         put_op(&w, r);
     write_bytes(&w, signature, sizeof signature);
-    if (!coverage_add(&run->coverage, bytes, w.len) ||
+    if (!coverage_add_block(&run->coverage, &block) ||
         (block_decode(bytes, w.len, &crypto_real, &block) == ERR_OK &&
          !decoder_read(&run->decoder, &block, NULL)))
         abort();

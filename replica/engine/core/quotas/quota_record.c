@@ -1,6 +1,7 @@
 #include "replica/engine/core/quotas/quota_record.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <string.h>
 
 /* Version 0.12.0 must read a report as a count, and its encoding has no spare field. So a report has
@@ -119,12 +120,13 @@ bool quota_is_key(const char *key, uint8_t len)
 
 struct id quota_derive_id(const struct id *id, uint64_t salt)
 {
-    struct id derived = *id;
+    struct id derived;
+    uint64_t half[2];
 
+    memcpy(half, id->byte, sizeof half);
     /* The odd multiplier keeps related ids and salts from cancelling out. */
-    salt *= UINT64_C(0x9e3779b97f4a7c15);
-    for (size_t i = 0; i < sizeof salt; i++)
-        derived.byte[i] ^= (uint8_t)(salt >> 8 * i);
-    derived.byte[sizeof salt] ^= 0x80;
+    half[0] ^= htole64(salt * UINT64_C(0x9e3779b97f4a7c15));
+    half[1] ^= htole64(0x80);
+    memcpy(derived.byte, half, sizeof half);
     return derived;
 }
