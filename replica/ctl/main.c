@@ -16,14 +16,12 @@
 
 /* Changes into the node's state directory. If access is denied and the command allows it,
  * uses the node's API socket for local programs ([programs] in tally.conf) instead. */
-static enum ctl_exit open_node(struct ctl *ctl, bool allows_api_socket)
+static void open_node(struct ctl *ctl, bool allows_api_socket)
 {
     static struct ctl_location location;
-    enum ctl_exit code = ctl_locate_node(ctl, &location);
     bool denied;
 
-    if (code != CTL_OK)
-        return code;
+    ctl_must(ctl_locate_node(ctl, &location));
     snprintf(ctl->archive, sizeof ctl->archive, "%s", location.archive);
     ctl->country = location.country;
     ctl->keep_ms = location.keep_ms;
@@ -33,16 +31,16 @@ static enum ctl_exit open_node(struct ctl *ctl, bool allows_api_socket)
     denied = access(location.state_dir, X_OK) != 0 && errno == EACCES;
     if (denied && allows_api_socket && location.socket[0] != '\0') {
         ctl_node_open_socket(&ctl->node, location.socket);
-        return CTL_OK;
+        return;
     }
     if (ctl_node_open(&ctl->node, location.state_dir, location.node_name) == ERR_OK)
-        return CTL_OK;
+        return;
     if (denied && allows_api_socket && ctl->cmdline->option[CTL_OPT_DIR] == NULL)
         ctl_complain(
             "run it as root. To let the members of a group run it, set group in [programs] of tally.conf");
     else if (denied)
         ctl_complain("run it as root or as the node's user");
-    return CTL_FAILED;
+    ctl_must(CTL_FAILED);
 }
 
 /* The API socket offers neither bulk writes nor resets of quotas. */
@@ -53,7 +51,7 @@ static bool can_use_api_socket(const struct ctl_cmdline *cmdline,
            cmdline->option[CTL_OPT_QUOTA] == NULL && cmdline->option[CTL_OPT_YES] == NULL;
 }
 
-static enum ctl_exit choose_format(struct ctl *ctl)
+static void choose_format(struct ctl *ctl)
 {
     const char *format = ctl->cmdline->option[CTL_OPT_FORMAT];
     const bool json = ctl->cmdline->option[CTL_OPT_JSON] != NULL;
@@ -65,13 +63,13 @@ static enum ctl_exit choose_format(struct ctl *ctl)
     else if (format == NULL)
         ctl->format = terminal ? TABLE_ALIGNED : TABLE_PLAIN;
     else if (json)
-        return ctl_usage_error("--json and --format %s are mutually exclusive", format);
+        ctl_die(CTL_USAGE, "--json and --format %s are mutually exclusive", format);
     else
         ctl->format = strcmp(format, "csv") == 0 ? TABLE_CSV : TABLE_EXCEL;
     if (ctl->format == TABLE_EXCEL && terminal)
-        return ctl_usage_error(
+        ctl_die(
+            CTL_USAGE,
             "--format excel must be redirected to a file: add >votes.csv, for example");
-    return CTL_OK;
 }
 
 /* Opens the node, if the command needs one, and runs the command. */
@@ -83,17 +81,13 @@ static enum ctl_exit execute(const struct ctl_cmdline *cmdline,
     enum ctl_exit code;
 
     ctl.cmdline = ctl.typed = cmdline;
-    code = choose_format(&ctl);
+    choose_format(&ctl);
     if (getcwd(ctl.cwd, sizeof ctl.cwd) == NULL)
         ctl.cwd[0] = '\0';
-    if (code == CTL_OK && !command->without_node)
-        code = open_node(&ctl, can_use_api_socket(cmdline, command));
-    if (code == CTL_OK && !command->starts_without_response)
+    if (!command->without_node)
+        open_node(&ctl, can_use_api_socket(cmdline, command));
+    if (!command->starts_without_response)
         ctl_node_greet(&ctl.node);
-    if (code != CTL_OK) {
-        ctl_node_close(&ctl.node);
-        return code;
-    }
     if (command->time_codes != CTL_TIME_CODES_NONE) {
         expanded = *cmdline;
         time_codes_expand(&expanded, command);
@@ -122,8 +116,7 @@ static const char *complete_option(const struct ctl_command *command, const char
 }
 
 /* Reports a long option such as "--limt=3". `command` is NULL if it is unknown. */
-static enum ctl_exit reject_unknown_option(const struct ctl_command *command,
-                                           const char *word)
+static void reject_unknown_option(const struct ctl_command *command, const char *word)
 {
     const char *meant;
     char name[64];
@@ -135,13 +128,13 @@ static enum ctl_exit reject_unknown_option(const struct ctl_command *command,
             suggest_is_typo(name, ctl_option_row(i)->name))
             meant = ctl_option_row(i)->name;
     if (meant != NULL)
-        return ctl_usage_error("unknown option --%s: did you mean --%s?", name, meant);
-    return ctl_usage_error("unknown option --%s", name);
+        ctl_die(CTL_USAGE, "unknown option --%s: did you mean --%s?", name, meant);
+    ctl_die(CTL_USAGE, "unknown option --%s", name);
 }
 
 /* Rejects the options of other commands. */
-static enum ctl_exit check_options(const struct ctl_cmdline *cmdline,
-                                   const struct ctl_command *command)
+static void check_options(const struct ctl_cmdline *cmdline,
+                          const struct ctl_command *command)
 {
     for (int i = 0; ctl_option_row(i) != NULL; i++) {
         const char *name = ctl_option_row(i)->name, *meant;
@@ -151,16 +144,15 @@ static enum ctl_exit check_options(const struct ctl_cmdline *cmdline,
             continue;
         meant = complete_option(command, name);
         if (meant != NULL)
-            return ctl_usage_error("%s does not take --%s: did you mean --%s?",
-                                   command->name, name, meant);
-        return ctl_usage_error("%s does not take --%s%s", command->name, name,
-                               i == CTL_OPT_FORMAT ? ": for JSON, use --json" : "");
+            ctl_die(CTL_USAGE, "%s does not take --%s: did you mean --%s?", command->name,
+                    name, meant);
+        ctl_die(CTL_USAGE, "%s does not take --%s%s", command->name, name,
+                i == CTL_OPT_FORMAT ? ": for JSON, use --json" : "");
     }
-    return CTL_OK;
 }
 
 /* Parses the command line, and reports any syntax error with the command's usage. */
-static enum ctl_exit parse_cmdline(int argc, char **argv, struct ctl_cmdline *cmdline)
+static void parse_cmdline(int argc, char **argv, struct ctl_cmdline *cmdline)
 {
     char error[256];
     const bool valid = ctl_cmdline_parse(argc, argv, cmdline, error, sizeof error);
@@ -170,12 +162,12 @@ static enum ctl_exit parse_cmdline(int argc, char **argv, struct ctl_cmdline *cm
     if (command != NULL)
         ctl_command_set_usage(command);
     if (valid)
-        return CTL_OK;
+        return;
     if (cmdline->unknown_option != NULL)
-        return reject_unknown_option(command, cmdline->unknown_option);
-    if (command != NULL && check_options(cmdline, command) != CTL_OK)
-        return CTL_USAGE;
-    return ctl_usage_error("%s", error);
+        reject_unknown_option(command, cmdline->unknown_option);
+    if (command != NULL)
+        check_options(cmdline, command);
+    ctl_die(CTL_USAGE, "%s", error);
 }
 
 /* Looks up the command, validates its options and argument count, and runs it. */
@@ -184,7 +176,7 @@ static enum ctl_exit run_command(const struct ctl_cmdline *cmdline)
     const struct ctl_command *command;
 
     if (cmdline->command == NULL && cmdline->option[CTL_OPT_JSON] != NULL)
-        return ctl_usage_error("a command is missing");
+        ctl_die(CTL_USAGE, "a command is missing");
     if (cmdline->command == NULL) {
         ctl_help(NULL);
         /* Fail despite printing the help, so that a script that runs `tallyctl $cmd` with
@@ -192,17 +184,18 @@ static enum ctl_exit run_command(const struct ctl_cmdline *cmdline)
         return CTL_USAGE;
     }
     command = ctl_command_find(cmdline->command);
-    if (command == NULL || check_options(cmdline, command) != CTL_OK)
+    if (command == NULL)
         return CTL_USAGE;
+    check_options(cmdline, command);
     if (cmdline->option[CTL_OPT_HELP] != NULL) {
         ctl_help(command);
         return CTL_OK;
     }
     if (cmdline->arg_count < command->min_args)
-        return ctl_usage_error("%s: missing argument", command->name);
+        ctl_die(CTL_USAGE, "%s: missing argument", command->name);
     if (cmdline->arg_count > command->max_args)
-        return ctl_usage_error("unexpected argument \"%.64s\"",
-                               cmdline->arg[command->max_args]);
+        ctl_die(CTL_USAGE, "unexpected argument \"%.64s\"",
+                cmdline->arg[command->max_args]);
     return execute(cmdline, command);
 }
 
@@ -218,11 +211,9 @@ static enum ctl_exit handle_cmdline(const struct ctl_cmdline *cmdline)
         return CTL_OK;
     }
     if (cmdline->option[CTL_OPT_CONF] != NULL && cmdline->option[CTL_OPT_DIR] != NULL)
-        return ctl_usage_error("-c and -d cannot be used together");
-    if (sodium_init() < 0) {
-        ctl_complain("cannot set up libsodium");
-        return CTL_FAILED;
-    }
+        ctl_die(CTL_USAGE, "-c and -d cannot be used together");
+    if (sodium_init() < 0)
+        ctl_die(CTL_FAILED, "cannot set up libsodium");
     return run_command(cmdline);
 }
 
@@ -234,8 +225,7 @@ int main(int argc, char **argv)
     std_fds_ensure_open();
     ctl_out_open(NULL, false);
     log_init("tallyctl", LOG_LEVEL_WARN);
-    if (parse_cmdline(argc, argv, &cmdline) != CTL_OK)
-        return CTL_USAGE;
+    parse_cmdline(argc, argv, &cmdline);
     ctl_out_open(cmdline.option[CTL_OPT_COLOR], cmdline.option[CTL_OPT_UTC] != NULL);
     code = handle_cmdline(&cmdline);
     if (!ctl_out_close() && code == CTL_OK)

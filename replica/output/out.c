@@ -143,6 +143,13 @@ int ctl_print_text(const char *text, size_t len)
     return print_escaped(text, len, true);
 }
 
+void ctl_print_line(const char *prefix, const char *text)
+{
+    fputs(prefix, stdout);
+    ctl_print_text(text, strlen(text));
+    putchar('\n');
+}
+
 int ctl_print_key(const char *key)
 {
     return print_escaped(key, strlen(key), false);

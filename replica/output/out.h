@@ -31,6 +31,8 @@ int ctl_print_text(const char *text, size_t len);
 /* Prints a listed key (key_escape()) so that it can be passed to --of: like
  * ctl_print_text(), but backslashes stay as they are. */
 int ctl_print_key(const char *key);
+/* Prints `prefix`, the string as ctl_print_text() does, and a newline. */
+void ctl_print_line(const char *prefix, const char *text);
 /* Returns the columns that ctl_print_text() or, for a key, ctl_print_key() would use. */
 int ctl_text_width(const char *text, bool is_key);
 /* A sentence and a newline, broken at blanks so that it fits 80 columns: it begins in column `at`, and further

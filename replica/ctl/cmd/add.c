@@ -13,30 +13,20 @@
 
 /* ---- arguments ---- */
 
-static bool parse_amount(const char *text, int32_t *amount)
+static struct msg_request parse_args(const struct ctl_cmdline *cmdline)
 {
-    /* strtonum() returns 0 on error, and 0 is not a valid amount either. */
-    *amount = (int32_t)strtonum(text, INT32_MIN, INT32_MAX, NULL);
-    return *amount != 0;
-}
-
-static enum ctl_exit parse_args(const struct ctl *ctl, struct msg_request *request)
-{
-    const struct ctl_cmdline *cmdline = ctl->cmdline;
     const char *reason = cmdline->option[CTL_OPT_REASON];
-    int32_t amount;
+    /* strtonum() returns 0 on error, and 0 is not a valid amount either. */
+    const int32_t amount = (int32_t)strtonum(cmdline->arg[1], INT32_MIN, INT32_MAX, NULL);
 
-    if (!ctl_check_names(cmdline->arg, 1))
-        return CTL_USAGE;
-    if (!parse_amount(cmdline->arg[1], &amount))
-        return ctl_usage_error("%.80s: expected a nonzero number from %d to %d",
-                               cmdline->arg[1], INT32_MIN, INT32_MAX);
+    ctl_check_names(cmdline->arg, 1);
+    if (amount == 0)
+        ctl_die(CTL_USAGE, "%.80s: expected a nonzero number from %d to %d",
+                cmdline->arg[1], INT32_MIN, INT32_MAX);
     if (reason == NULL || *reason == '\0')
-        return ctl_usage_error("a correction needs a --reason for the log");
-    if (!ctl_check_reason(reason))
-        return CTL_USAGE;
-    *request = correction_request(cmdline->arg[0], amount, reason);
-    return correction_parse_id(cmdline->option[CTL_OPT_ID], request);
+        ctl_die(CTL_USAGE, "a correction needs a --reason for the log");
+    ctl_check_reason(reason);
+    return correction_request(cmdline->arg[0], amount, reason);
 }
 
 /* ---- output ---- */
@@ -69,78 +59,65 @@ static void print_json(const struct correction *c, const char *id, bool is_new)
 
 /* Warns that the correction created a new counter, which may be a typo. The warning goes
  * to standard error because scripts parse standard output. */
-static void warn_new_counter(const struct correction *c, const char *suggestion)
+static void warn_new_counter(const char *name, int32_t amount, const char *hint)
 {
-    char name[NAME_MAX_BYTES + 1];
-
-    snprintf(name, sizeof name, "%.*s", c->request.name_len, c->request.name);
-    if (*suggestion == '\0') {
-        ctl_complain("%s is a new counter", name);
-        return;
-    }
-    ctl_complain("%s is a new counter: did you mean %s?", name, suggestion);
-    if (c->request.amount != INT32_MIN)
+    ctl_complain("%s is a new counter%s", name, hint);
+    if (*hint != '\0' && amount != INT32_MIN)
         ctl_complain("if so, undo it: tallyctl add %s %" PRId32
                      " --reason misspelt && tallyctl retire %s",
-                     name, -c->request.amount, name);
+                     name, -amount, name);
 }
 
-static enum ctl_exit print_result(struct ctl *ctl, const struct correction *c,
-                                  const struct unknown_name *lookup)
+static void print_result(struct ctl *ctl, const struct correction *c,
+                         const struct unknown_name *lookup)
 {
     char id[ID_HEX + 1];
 
     id_format(&c->request.id, id);
     if (ctl->json)
         print_json(c, id, lookup->is_new);
-    if (!status_has_number(c->response.status)) {
-        correction_print_failure(&c->request, &c->response);
-        return CTL_FAILED;
-    }
+    if (c->response.status == STATUS_UNKNOWN)
+        ctl_die(CTL_FAILED,
+                "%s. Run the same command again with --id %s: it counts at most once",
+                correction_strerror(&c->request, &c->response), id);
+    if (!status_has_number(c->response.status))
+        ctl_die(CTL_FAILED, "%s", correction_strerror(&c->request, &c->response));
     if (!ctl->json)
         printf("%.*s %+" PRId32 ": the total is now %" PRId64 " (%s), id %s\n",
                c->request.name_len, c->request.name, c->request.amount, c->response.total,
-               status_name(c->response.status),
-
-               id);
+               status_name(c->response.status), id);
     if (c->response.repeat) {
         ctl_complain(
             "nothing was added: a correction with this id has already been applied");
-        return CTL_OK;
+        return;
     }
     if (lookup->is_new)
-        warn_new_counter(c, lookup->suggestion);
+        warn_new_counter(ctl->cmdline->arg[0], c->request.amount, lookup->hint);
     if (c->quota.applies && !c->quota.is_prepaid && c->request.amount < 0 &&
         c->response.total == c->request.amount)
         quotas_warn_unused(ctl->cmdline->arg[0], &c->request);
     if (c->quota.period_warning != NULL && c->response.total == c->request.amount)
         ctl_complain("warning: %s", c->quota.period_warning);
     quota_target_suggest_period(ctl, &c->quota, c->request.amount, lookup->is_new);
-    return CTL_OK;
 }
 
 static enum ctl_exit add_run(struct ctl *ctl)
 {
-    struct correction correction = {.response = {.status = STATUS_UNKNOWN}};
+    struct correction correction = {.request = parse_args(ctl->cmdline)};
     struct unknown_name lookup = {.is_new = false};
-    enum ctl_exit code = parse_args(ctl, &correction.request);
 
-    if (code == CTL_OK)
-        code = quota_target_parse(ctl, ctl->cmdline->arg[0], &correction.quota);
-    if (code != CTL_OK)
-        return code;
-    if (!ctl->node.running) {
-        ctl_complain("cannot count: the node is not running");
-        return CTL_UNREACHABLE;
-    }
+    correction_parse_id(ctl->cmdline->option[CTL_OPT_ID], &correction.request);
+    quota_target_parse(ctl, ctl->cmdline->arg[0], &correction.quota);
+    ctl_require_running(ctl, "cannot count");
     if (correction.quota.applies) {
         correction_set_quota(&correction.request, &correction.quota.get);
     } else {
         correction_set_counter(&correction.request);
         lookup = unknown_name_check(&ctl->node, ctl->cmdline->arg[0]);
     }
-    code = correction_submit(&correction.request, &correction.response);
-    return code == CTL_OK ? print_result(ctl, &correction, &lookup) : code;
+    ctl_must(correction_submit(&correction.request, &correction.response));
+    print_result(ctl, &correction, &lookup);
+    return CTL_OK;
 }
 
 const struct ctl_command ctl_add_command = {

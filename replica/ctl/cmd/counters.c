@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/array.h"
+#include "common/base/oom.h"
 #include "common/text/name.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/ctl.h"
@@ -20,16 +21,12 @@ struct found {
     size_t count, size;
 };
 
-static bool found_add(struct found *found, const char *name, int64_t total, bool retired)
+static void found_add(struct found *found, const char *name, int64_t total, bool retired)
 {
-    if (!ARRAY_RESERVE(found->list, found->count, found->size)) {
-        ctl_complain("out of memory");
-        return false;
-    }
+    oom_check(ARRAY_RESERVE(found->list, found->count, found->size));
     snprintf(found->list[found->count].name, sizeof found->list->name, "%s", name);
     found->list[found->count].retired = retired;
     found->list[found->count++].total = total;
-    return true;
 }
 
 static int by_total(const void *a, const void *b)
@@ -55,7 +52,6 @@ struct listing {
     bool collect;        /* the order is not that in which they come */
     uint64_t limit, printed;
     struct found found;
-    bool out_of_memory;
     struct table table;
 };
 
@@ -67,8 +63,8 @@ static bool take_counter(void *arg, const json_t *counter)
     const bool retired = json_get_true(counter, "retired");
 
     if (l->collect) {
-        l->out_of_memory = !found_add(&l->found, name, total, retired);
-        return !l->out_of_memory;
+        found_add(&l->found, name, total, retired);
+        return true;
     }
     ctl_print_total(&l->table, name, total, retired);
     return ++l->printed < l->limit && !ctl_out_broken();
@@ -113,15 +109,12 @@ static enum ctl_exit counters_run(struct ctl *ctl)
     bool natural = words->arg_count > 0 && table_is_text(ctl->format);
     struct listing l = {.pattern = words->arg_count > 0 ? words->arg[0] : NULL,
                         .all = words->option[CTL_OPT_ALL] != NULL,
-                        .collect = by || reverse || natural};
+                        .collect = by || reverse || natural,
+                        .limit = ctl_parse_limit(ctl)};
     enum ctl_exit code;
 
-    if (!ctl_parse_limit(ctl, &l.limit))
-        return CTL_USAGE;
     table_begin(&l.table, &ctl_totals_layout, ctl->format);
     code = listing_match_counters(ctl, l.pattern, l.all, take_counter, &l);
-    if (l.out_of_memory)
-        code = CTL_FAILED;
     if (code == CTL_OK) {
         if ((by || natural) && l.found.count > 1)
             qsort(l.found.list, l.found.count, sizeof *l.found.list,

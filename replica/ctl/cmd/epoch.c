@@ -6,22 +6,14 @@
 
 static enum ctl_exit epoch_run(struct ctl *ctl)
 {
-    json_t *response;
-    enum ctl_exit code;
+    ctl_require_running(ctl, "cannot start a new epoch");
+    json_auto_t *response = ctl_must_request(ctl, ctl_plain_request("epoch"));
 
-    if (!ctl->node.running) {
-        ctl_complain("cannot start a new epoch: the node is not running");
-        return CTL_UNREACHABLE;
-    }
-    code = ctl_request(ctl, ctl_plain_request("epoch"), &response);
-    if (code != CTL_OK)
-        return code;
     if (ctl->json)
         ctl_print_json(response);
     else
         puts("starting a new epoch, which needs every node to be running;\n"
              "tallyctl status shows when numbers are FINAL again");
-    json_decref(response);
     return CTL_OK;
 }
 

@@ -10,6 +10,7 @@
 
 #include "common/base/array.h"
 #include "common/base/log.h"
+#include "common/base/oom.h"
 #include "common/text/quantity.h"
 #include "replica/ctl/lib/backup/backup_member_list.h"
 #include "replica/ctl/lib/history/history.h"
@@ -35,8 +36,7 @@ struct fsck {
     struct verify_report report;
     uint64_t *segments; /* their numbers, in no order; there may be any number of them */
     size_t segment_count, segment_room;
-    bool no_memory; /* for them */
-    bool gaps;      /* between them: nothing behind one can be read in its place */
+    bool gaps; /* between them: nothing behind one can be read in its place */
     uint64_t checkpoint_lsn; /* of the newest checkpoint that is whole; 0: none is */
     bool
         spared; /* what is damaged in the log stands below that, where no start reads it */
@@ -112,23 +112,16 @@ static void check_roster(struct fsck *f)
 
 /* ---- the log's folder ---- */
 
-static void add_segment(struct fsck *f, uint64_t number)
-{
-    if (!ARRAY_RESERVE(f->segments, f->segment_count, f->segment_room)) {
-        f->no_memory = true;
-        return;
-    }
-    f->segments[f->segment_count++] = number;
-}
-
 static void see_file(void *arg, const char *name)
 {
     struct fsck *f = arg;
     size_t len = strlen(name);
 
     f->has_log = true;
-    if (len == 20 && strcmp(name + 16, ".log") == 0)
-        add_segment(f, strtoull(name, NULL, 10));
+    if (len == 20 && strcmp(name + 16, ".log") == 0) {
+        oom_check(ARRAY_RESERVE(f->segments, f->segment_count, f->segment_room));
+        f->segments[f->segment_count++] = strtoull(name, NULL, 10);
+    }
     if (len > 4 && strcmp(name + len - 4, ".new") == 0 && !f->ctl->node.running) {
         char what[DISK_NAME_MAX + 64];
 
@@ -405,21 +398,15 @@ static enum ctl_exit see_log(struct fsck *f, struct disk *disk)
 static enum ctl_exit see_all(struct fsck *f)
 {
     struct disk *disk;
-    enum ctl_exit code = CTL_FAILED;
-    enum err err;
+    enum ctl_exit code;
 
     if (access("log", F_OK) != 0 && errno == ENOENT) {
         see_key(f); /* not begun yet */
         return CTL_OK;
     }
-    err = progress_open("log", "fsck", &disk);
-    if (err != ERR_OK)
+    if (progress_open("log", "fsck", &disk) != ERR_OK)
         return CTL_FAILED;
-    err = disk->ops->list(disk, see_file, f);
-    if (f->no_memory)
-        ctl_complain("out of memory");
-    else if (err == ERR_OK)
-        code = see_log(f, disk);
+    code = disk->ops->list(disk, see_file, f) == ERR_OK ? see_log(f, disk) : CTL_FAILED;
     progress_close(disk);
     return code;
 }
@@ -427,22 +414,18 @@ static enum ctl_exit see_all(struct fsck *f)
 static enum ctl_exit fsck_run(struct ctl *ctl)
 {
     static struct fsck f;
-    enum ctl_exit code;
 
     f.ctl = ctl;
     f.findings = json_array();
-    code = see_all(&f);
-    if (code == CTL_OK) {
-        check_roster(&f);
-        if (ctl->json)
-            print_json(&f);
-        else
-            print_text(&f);
-        code = f.damaged ? CTL_FAILED : CTL_OK;
-    }
+    ctl_must(see_all(&f));
+    check_roster(&f);
+    if (ctl->json)
+        print_json(&f);
+    else
+        print_text(&f);
     free(f.segments);
     json_decref(f.findings);
-    return code;
+    return f.damaged ? CTL_FAILED : CTL_OK;
 }
 
 const struct ctl_command ctl_fsck_command = {

@@ -1,7 +1,6 @@
 /* replica/ctl/cmd/get.c: The command tallyctl get, which prints the totals of the named
  * counters. */
 #include <stdio.h>
-#include <string.h>
 
 #include "replica/ctl/cmd/quotas.h"
 #include "replica/ctl/lib/client/component_verb_request.h"
@@ -10,17 +9,12 @@
 /* After a failed get, returns true if the cause is that no counter has this name. */
 static bool is_unknown(struct ctl *ctl, const char *name)
 {
-    json_t *response;
-    bool unknown;
+    json_auto_t *response = NULL;
 
-    if (!ctl->node.running && !ctl->node.files_loaded)
-        return false;
-    if (ctl_request(ctl, json_pack("{s:s, s:[s]}", "do", "counters", "names", name),
-                    &response) != CTL_OK)
-        return false;
-    unknown = json_array_size(json_object_get(response, "counters")) == 0;
-    json_decref(response);
-    return unknown;
+    return (ctl->node.running || ctl->node.files_loaded) &&
+           ctl_request(ctl, json_pack("{s:s, s:[s]}", "do", "counters", "names", name),
+                       &response) == CTL_OK &&
+           json_array_size(json_object_get(response, "counters")) == 0;
 }
 
 static enum ctl_exit get_run(struct ctl *ctl)
@@ -29,11 +23,10 @@ static enum ctl_exit get_run(struct ctl *ctl)
     const struct ctl_cmdline *cmdline = ctl->cmdline;
     struct table table;
 
-    if (!ctl_check_names(cmdline->arg, cmdline->arg_count))
-        return CTL_USAGE;
+    ctl_check_names(cmdline->arg, cmdline->arg_count);
     table_begin(&table, &ctl_totals_layout, ctl->format);
     for (int i = 0; i < cmdline->arg_count && !ctl_out_broken(); i++) {
-        json_t *counter;
+        json_auto_t *counter = NULL;
         enum ctl_exit result = ctl_request(
             ctl,
             json_pack("{s:s, s:s, s:o*, s:s*, s:s*, s:s*}", "do", "get", "name",
@@ -62,7 +55,6 @@ static enum ctl_exit get_run(struct ctl *ctl)
         else
             ctl_print_total(&table, cmdline->arg[i], json_get_number(counter, "total"),
                             json_get_true(counter, "retired"));
-        json_decref(counter);
     }
     table_end(&table);
     return code;

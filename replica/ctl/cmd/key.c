@@ -6,34 +6,25 @@
 
 static enum ctl_exit key_run(struct ctl *ctl)
 {
-    json_t *status;
-    const char *name, *listen;
+    json_auto_t *status = ctl_must_status(ctl);
     struct public_key key;
-    enum ctl_exit code = ctl_status(ctl, &status);
 
-    if (code != CTL_OK)
-        return code;
-    name = json_get_text(status, "node", NULL);
-    listen = json_get_text(status, "peer_listen", NULL);
-    if (!ctl_status_key(status, &key)) {
-        if (json_get_number(json_object_get(status, "log"), "end") > 0)
-            ctl_complain(
-                "the node has a log, but its key is missing; run tallyctl fsck for advice");
-        else
-            ctl_complain(
-                "the node has no key yet: start it, or run tallyd -k, to generate one");
-        code = CTL_FAILED;
-    } else if (ctl->cmdline->option[CTL_OPT_FINGERPRINT] != NULL && !ctl->json) {
-        puts(json_get_text(status, "fingerprint", "-"));
-    } else if (ctl->json) {
+    if (!ctl_status_key(status, &key))
+        ctl_die(
+            CTL_FAILED,
+            json_get_number(json_object_get(status, "log"), "end") > 0
+                ? "the node has a log, but its key is missing; run tallyctl fsck for advice"
+                : "the node has no key yet: start it, or run tallyd -k, to generate one");
+    if (ctl->json)
         ctl_print_json_new(json_pack("{s:O, s:O}", "key", json_object_get(status, "key"),
                                      "fingerprint",
                                      json_object_get(status, "fingerprint")));
-    } else {
-        key_print(&key, name != NULL ? name : "", listen != NULL ? listen : "");
-    }
-    json_decref(status);
-    return code;
+    else if (ctl->cmdline->option[CTL_OPT_FINGERPRINT] != NULL)
+        puts(json_get_text(status, "fingerprint", "-"));
+    else
+        key_print(&key, json_get_text(status, "node", ""),
+                  json_get_text(status, "peer_listen", ""));
+    return CTL_OK;
 }
 
 const struct ctl_command ctl_key_command = {

@@ -101,8 +101,7 @@ static void print_call(const json_t *call)
 
     time_text_plain((uint64_t)json_get_number(call, "since_ms"), since);
     printf("    %-12s since %.19s  ", json_get_text(call, "node", "-"), since);
-    ctl_print_text(name, strlen(name));
-    putchar('\n');
+    ctl_print_line("", name);
 }
 
 static void print_group(const json_t *limit)
@@ -166,8 +165,7 @@ static void flush_group(struct grouping *g)
         g->omits_quotas = true;
     else
         add_slot_rows(&g->table, g->limit);
-    json_decref(g->limit);
-    g->limit = NULL;
+    json_decrefp(&g->limit);
 }
 
 static bool is_same_text(const json_t *a, const json_t *b, const char *member)
@@ -228,23 +226,18 @@ static bool add_lease(void *arg, const json_t *lease)
 
 /* The advice for an Asterisk without the include file goes to stderr, so that the output
  * stays as it was for existing installations. */
-static enum ctl_exit print_asterisks(struct ctl *ctl)
+static void print_asterisks(struct ctl *ctl)
 {
-    json_t *status = NULL;
-    const enum ctl_exit code = ctl_status(ctl, &status);
+    json_auto_t *status = ctl_must_status(ctl);
     const json_t *asterisk;
     size_t i;
 
-    if (code != CTL_OK)
-        return code;
     fflush(stdout);
     json_array_foreach(json_object_get(status, "asterisks"), i, asterisk)
     {
         print_asterisk(lacks_include(asterisk) ? stderr : stdout, "Asterisk at ",
                        asterisk);
     }
-    json_decref(status);
-    return CTL_OK;
 }
 
 static enum ctl_exit limits_run(struct ctl *ctl)
@@ -257,7 +250,7 @@ static enum ctl_exit limits_run(struct ctl *ctl)
     enum ctl_exit code;
 
     if (expected != NULL)
-        return ctl_usage_error("%.80s: %s", name, expected);
+        ctl_die(CTL_USAGE, "%.80s: %s", name, expected);
     table_begin(&g.table, &layout, ctl->format);
     code = listing_match(ctl, "limits", name, add_lease, &g);
     flush_group(&g);
@@ -269,7 +262,9 @@ static enum ctl_exit limits_run(struct ctl *ctl)
                name != NULL ? name : "");
     if (g.omits_quotas)
         puts("For quotas, see tallyctl quotas.");
-    return ctl->node.running ? print_asterisks(ctl) : code;
+    if (ctl->node.running)
+        print_asterisks(ctl);
+    return CTL_OK;
 }
 
 static const struct ctl_command limits_command = {

@@ -82,28 +82,29 @@ static void print(void *arg, const struct event *event)
         count_record_print(event);
 }
 
-static enum ctl_exit end(void *arg, enum ctl_exit code)
+static void end(void *arg, bool has_failed)
 {
     struct printer *p = arg;
 
+    (void)has_failed;
     table_end(&p->table);
-    return code;
 }
 
-static enum ctl_exit check_notes_options(const char *const *option)
+static void check_notes_options(const char *const *option)
 {
     const char *name = option[CTL_OPT_NOTES], *error;
 
+    if (name == NULL && option[CTL_OPT_OF] != NULL)
+        ctl_die(CTL_USAGE, "--of requires --notes or --all");
     if (name == NULL)
-        return option[CTL_OPT_OF] != NULL
-                   ? ctl_usage_error("--of requires --notes or --all")
-                   : CTL_OK;
+        return;
     if (option[CTL_OPT_COUNTER] != NULL || option[CTL_OPT_TAG] != NULL)
-        return ctl_usage_error("--notes cannot be combined with --counter or --tag");
+        ctl_die(CTL_USAGE, "--notes cannot be combined with --counter or --tag");
     if (name == ctl_value_omitted || ctl_is_pattern(name))
-        return CTL_OK;
+        return;
     error = note_check_stored_name(name, strlen(name));
-    return error != NULL ? ctl_usage_error("--notes %.80s: %s", name, error) : CTL_OK;
+    if (error != NULL)
+        ctl_die(CTL_USAGE, "--notes %.80s: %s", name, error);
 }
 
 static enum ctl_exit log_run(struct ctl *ctl)
@@ -119,8 +120,7 @@ static enum ctl_exit log_run(struct ctl *ctl)
 
     if (all_events_requested(ctl))
         return all_events_run(ctl, ctl->format);
-    if (check_notes_options(ctl->cmdline->option) != CTL_OK)
-        return CTL_USAGE;
+    check_notes_options(ctl->cmdline->option);
     return event_list_run(ctl, &list);
 }
 

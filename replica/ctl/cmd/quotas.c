@@ -46,27 +46,18 @@ static bool is_listed(struct ctl *ctl, const char *component, const char *name,
 
 /* ---- add, set and forget ---- */
 
-static enum ctl_exit parse_target(struct ctl *ctl, const char *name,
-                                  struct quota_target *target)
+static void parse_target(struct ctl *ctl, const char *name, struct quota_target *target)
 {
-    json_t *status;
-    enum ctl_exit code;
-
     target->given = (struct verb_args){0};
-    code = ctl_component_parse_options(ctl, &verb_specs[VERB_GET], name, &target->given,
-                                       &target->get);
-    if (code == CTL_OK)
-        code = ctl_status(ctl, &status);
-    if (code != CTL_OK)
-        return code;
-    target->get.country =
-        (uint16_t)json_get_number(json_object_get(status, "settings"), "country");
-    json_decref(status);
+    ctl_component_parse_options(ctl, &verb_specs[VERB_GET], name, &target->given,
+                                &target->get);
+    json_auto_t *status = ctl_must_status(ctl);
+
+    target->get.country = (uint16_t)ctl_status_country(status);
     if (target->get.per == PER_LATEST)
         target->get.per = PER_ANY;
     randombytes_buf(&target->get.id, sizeof target->get.id);
     randombytes_buf(&target->get.correlation_id, sizeof target->get.correlation_id);
-    return CTL_OK;
 }
 
 /* Examines only the first total of a listing, because a quota may have many keys. */
@@ -83,14 +74,10 @@ static bool check_first_total(void *arg, const json_t *item)
 
 /* Finds out what the node knows about a quota for which the command line gives no
  * duration and no calendar period. */
-static enum ctl_exit inspect_quota(struct ctl *ctl, const char *name,
-                                   struct quota_target *target)
+static void inspect_quota(struct ctl *ctl, const char *name, struct quota_target *target)
 {
-    struct command_name found;
-    const enum ctl_exit code = command_name_lookup(ctl, name, &found);
+    const struct command_name found = command_name_lookup(ctl, name);
 
-    if (code != CTL_OK)
-        return code;
     target->period_unknown = target->get.per == PER_ANY;
     if (target->period_unknown)
         target->period_warning = correction_period_warning(found.periods);
@@ -101,45 +88,37 @@ static enum ctl_exit inspect_quota(struct ctl *ctl, const char *name,
     if (target->get.per == PER_NONE && (found.periods & NAME_PERIOD_NONE) != 0 &&
         found.periods != NAME_PERIOD_NONE)
         target->is_prepaid = true;
-    return CTL_OK;
 }
 
 /* Without a key, --per none names a counter. If there is none, the key was forgotten. */
-static enum ctl_exit require_counter(struct ctl *ctl, const char *name)
+static void require_counter(struct ctl *ctl, const char *name)
 {
-    struct command_name found;
-    const enum ctl_exit code = command_name_lookup(ctl, name, &found);
+    const int kinds = command_name_lookup(ctl, name).kinds;
 
-    if (code != CTL_OK || (found.kinds > 0 && (found.kinds & NAME_COUNTER) != 0))
-        return code;
-    return ctl_usage_error(
-        "--per none: expected a key in --of, or the name of a counter");
+    if (kinds <= 0 || (kinds & NAME_COUNTER) == 0)
+        ctl_die(CTL_USAGE,
+                "--per none: expected a key in --of, or the name of a counter");
 }
 
-enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
-                                 struct quota_target *target)
+void quota_target_parse(struct ctl *ctl, const char *name, struct quota_target *target)
 {
     struct command_name found = {.means = NAME_QUOTA};
-    enum ctl_exit code = CTL_OK;
 
     *target = (struct quota_target){.applies = false};
     if (!quotas_options_given(ctl->cmdline) && !ctl->node.running)
-        return CTL_OK;
+        return;
     if (!quotas_options_given(ctl->cmdline))
-        code = command_name_lookup(ctl, name, &found);
+        found = command_name_lookup(ctl, name);
     target->lacks_key = found.kinds > 0 && (found.kinds & NAME_KEYED_QUOTA) != 0;
-    if (code != CTL_OK || found.means != NAME_QUOTA)
-        return code;
-    code = parse_target(ctl, name, target);
-    if (code != CTL_OK)
-        return code;
+    if (found.means != NAME_QUOTA)
+        return;
+    parse_target(ctl, name, target);
     target->applies = msg_names_quota(&target->get);
     if (!target->applies)
-        return require_counter(ctl, name);
-    if (target->get.per == PER_ANY ||
-        (target->get.per == PER_NONE && target->get.for_ms == 0))
-        return inspect_quota(ctl, name, target);
-    return CTL_OK;
+        require_counter(ctl, name);
+    else if (target->get.per == PER_ANY ||
+             (target->get.per == PER_NONE && target->get.for_ms == 0))
+        inspect_quota(ctl, name, target);
 }
 
 enum { QUOTED_OPTION_SIZE = 32 + 4 * OF_MAX_BYTES };
@@ -214,13 +193,12 @@ static enum ctl_exit submit(const struct msg_request *request,
     return CTL_FAILED;
 }
 
-enum ctl_exit quota_target_read(const struct quota_target *target, int64_t *total)
+int64_t quota_target_read(const struct quota_target *target)
 {
-    struct msg_response response = {.total = 0};
-    const enum ctl_exit code = submit(&target->get, &response);
+    struct msg_response response;
 
-    *total = response.total;
-    return code;
+    ctl_must(submit(&target->get, &response));
+    return response.total;
 }
 
 bool quotas_forget_applies(struct ctl *ctl, const char *name)
@@ -254,12 +232,11 @@ enum ctl_exit quotas_forget(struct ctl *ctl, const char *name)
     const char *of = ctl->cmdline->option[CTL_OPT_OF];
     struct quota_target target;
     struct msg_response response;
-    enum ctl_exit code = parse_target(ctl, name, &target);
+    enum ctl_exit code;
 
-    if (code != CTL_OK)
-        return code;
+    parse_target(ctl, name, &target);
     if (of == NULL && is_listed(ctl, "limits", name, "of"))
-        return ctl_usage_error("the quota %s has keys: give --of KEY or --all", name);
+        ctl_die(CTL_USAGE, "the quota %s has keys: give --of KEY or --all", name);
     warn_if_unused(name, target.get);
     target.get.verb = VERB_FORGET;
     code = submit(&target.get, &response);
@@ -329,9 +306,8 @@ static enum ctl_exit quotas_run(struct ctl *ctl)
     struct table table;
     enum ctl_exit code;
 
-    if (!ctl_is_pattern(name) &&
-        !ctl_check_names(ctl->cmdline->arg, ctl->cmdline->arg_count))
-        return CTL_USAGE;
+    if (!ctl_is_pattern(name))
+        ctl_check_names(ctl->cmdline->arg, ctl->cmdline->arg_count);
     table_begin(&table, &layout, ctl->format);
     code = listing_match(ctl, "limits", name, print_item, &table);
     table_end(&table);

@@ -1,7 +1,5 @@
 /* replica/ctl/cmd/retire.c: tallyctl retire: hides counters until they are counted again. */
-#include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/ctl.h"
@@ -26,7 +24,7 @@ static void tell(const struct ctl *ctl, const json_t *reply, const char *name)
 static enum ctl_exit retire(struct ctl *ctl, const char *name)
 {
     const char *reason = ctl->cmdline->option[CTL_OPT_REASON];
-    json_t *reply;
+    json_auto_t *reply = NULL;
     enum ctl_exit code =
         ctl_request(ctl,
                     json_pack("{s:s, s:s, s:b, s:s}", "do", "retire", "name", name,
@@ -34,11 +32,9 @@ static enum ctl_exit retire(struct ctl *ctl, const char *name)
                               "reason", reason != NULL ? reason : ""),
                     &reply);
 
-    if (code != CTL_OK)
-        return code;
-    tell(ctl, reply, name);
-    json_decref(reply);
-    return CTL_OK;
+    if (code == CTL_OK)
+        tell(ctl, reply, name);
+    return code;
 }
 
 struct matches {
@@ -70,19 +66,13 @@ static enum ctl_exit retire_matching(struct ctl *ctl, const char *pattern)
 
 static enum ctl_exit retire_run(struct ctl *ctl)
 {
-    const char *reason = ctl->cmdline->option[CTL_OPT_REASON];
     enum ctl_exit code = CTL_OK;
 
     for (int i = 0; i < ctl->cmdline->arg_count; i++)
-        if (!ctl_is_pattern(ctl->cmdline->arg[i]) &&
-            !ctl_check_names(&ctl->cmdline->arg[i], 1))
-            return CTL_USAGE;
-    if (reason != NULL && !ctl_check_reason(reason))
-        return CTL_USAGE;
-    if (!ctl->node.running) {
-        ctl_complain("cannot write to the log: the node is not running");
-        return CTL_UNREACHABLE;
-    }
+        if (!ctl_is_pattern(ctl->cmdline->arg[i]))
+            ctl_check_names(&ctl->cmdline->arg[i], 1);
+    ctl_check_reason(ctl->cmdline->option[CTL_OPT_REASON]);
+    ctl_require_running(ctl, "cannot write to the log");
     for (int i = 0; i < ctl->cmdline->arg_count && !ctl_out_broken(); i++) {
         const char *arg = ctl->cmdline->arg[i];
         enum ctl_exit one =

@@ -28,29 +28,20 @@ struct set_state {
     int64_t remaining; /* part of the difference that has not been submitted yet */
 };
 
-static bool parse_total(const char *text, int64_t *total)
+static void parse_args(const struct ctl_cmdline *cmdline, struct set_state *s)
 {
-    const char *error;
+    const char *reason = cmdline->option[CTL_OPT_REASON], *error;
 
-    *total = strtonum(text, -total_max, total_max, &error);
-    return error == NULL;
-}
-
-static enum ctl_exit parse_args(const struct ctl_cmdline *cmdline, struct set_state *s)
-{
-    const char *reason = cmdline->option[CTL_OPT_REASON];
-
-    if (!ctl_check_names(cmdline->arg, 1))
-        return CTL_USAGE;
-    if (!parse_total(cmdline->arg[1], &s->target))
-        return ctl_usage_error(
+    ctl_check_names(cmdline->arg, 1);
+    s->target = strtonum(cmdline->arg[1], -total_max, total_max, &error);
+    if (error != NULL)
+        ctl_die(
+            CTL_USAGE,
             "%.80s: expected a total, such as 1042. To store text as a note, use tallyctl remember %s=VALUE",
             cmdline->arg[1], cmdline->arg[0]);
-    if (reason != NULL && !ctl_check_reason(reason))
-        return CTL_USAGE;
+    ctl_check_reason(reason);
     s->name = cmdline->arg[0];
     s->reason = reason != NULL && *reason != '\0' ? reason : NULL;
-    return CTL_OK;
 }
 
 /* ---- output ---- */
@@ -95,16 +86,11 @@ static void print_text(const struct set_state *s)
  * typo. */
 static void warn_new_counter(const struct set_state *s)
 {
-    const char *suggestion = s->lookup.suggestion;
-    const char *did_you_mean = *suggestion != '\0' ? ": did you mean " : "";
-    const char *mark = *suggestion != '\0' ? "?" : "";
-
     if (s->target == s->old_total)
-        ctl_complain("nothing was ever counted under the name %s%s%s%s", s->name,
-                     did_you_mean, suggestion, mark);
+        ctl_complain("nothing was ever counted under the name %s%s", s->name,
+                     s->lookup.hint);
     else
-        ctl_complain("%s is a new counter%s%s%s", s->name, did_you_mean, suggestion,
-                     mark);
+        ctl_complain("%s is a new counter%s", s->name, s->lookup.hint);
 }
 
 static enum ctl_exit print_result(struct ctl *ctl, const struct set_state *s)
@@ -165,57 +151,41 @@ static int32_t next_amount(int64_t remaining)
 
 /* Submits corrections until the whole difference is applied; usually one is enough. If
  * one is rejected, the earlier ones are not rolled back. */
-static enum ctl_exit submit_corrections(struct set_state *s, const char *reason)
-{
-    enum ctl_exit code;
-
-    s->remaining = s->target - s->old_total;
-    do {
-        s->request = correction_request(s->name, next_amount(s->remaining), reason);
-        if (s->quota.applies)
-            correction_set_quota(&s->request, &s->quota.get);
-        code = correction_submit(&s->request, &s->response);
-        s->remaining -= s->request.amount;
-    } while (code == CTL_OK && status_has_number(s->response.status) &&
-             s->remaining != 0);
-    return code;
-}
-
-static enum ctl_exit add_difference(struct set_state *s)
+static void add_difference(struct set_state *s)
 {
     char reason[TAG_MAX_BYTES + 1];
 
-    if (!set_is_within_reach(s->old_total, s->target)) {
-        ctl_complain("%s is %" PRId64 ": one set adds at most %" PRId64, s->name,
-                     s->old_total, (int64_t)SET_CORRECTIONS_MAX * INT32_MAX);
-        return CTL_FAILED;
-    }
+    if (!set_is_within_reach(s->old_total, s->target))
+        ctl_die(CTL_FAILED, "%s is %" PRId64 ": one set adds at most %" PRId64, s->name,
+                s->old_total, (int64_t)SET_CORRECTIONS_MAX * INT32_MAX);
     snprintf(reason, sizeof reason, "set to %" PRId64, s->target);
-    return submit_corrections(s, s->reason != NULL ? s->reason : reason);
+    s->remaining = s->target - s->old_total;
+    do {
+        s->request = correction_request(s->name, next_amount(s->remaining),
+                                        s->reason != NULL ? s->reason : reason);
+        if (s->quota.applies)
+            correction_set_quota(&s->request, &s->quota.get);
+        ctl_must(correction_submit(&s->request, &s->response));
+        s->remaining -= s->request.amount;
+    } while (status_has_number(s->response.status) && s->remaining != 0);
 }
 
 static enum ctl_exit set_run(struct ctl *ctl)
 {
     struct set_state state = {.name = NULL};
-    enum ctl_exit code = parse_args(ctl->cmdline, &state);
 
-    if (code == CTL_OK)
-        code = quota_target_parse(ctl, state.name, &state.quota);
-    if (code != CTL_OK)
-        return code;
-    if (!ctl->node.running) {
-        ctl_complain("cannot set the total: the node is not running");
-        return CTL_UNREACHABLE;
-    }
+    parse_args(ctl->cmdline, &state);
+    quota_target_parse(ctl, state.name, &state.quota);
+    ctl_require_running(ctl, "cannot set the total");
     /* For a quota, the first read only checks that the node has caught up. */
-    code = correction_read_total(ctl, state.name, &state.old_total);
-    if (code == CTL_OK && state.quota.applies)
-        code = quota_target_read(&state.quota, &state.old_total);
-    if (code == CTL_OK && state.old_total == 0 && !state.quota.applies)
+    ctl_must(correction_read_total(ctl, state.name, &state.old_total));
+    if (state.quota.applies)
+        state.old_total = quota_target_read(&state.quota);
+    else if (state.old_total == 0)
         state.lookup = unknown_name_check(&ctl->node, state.name);
-    if (code == CTL_OK && state.target != state.old_total)
-        code = add_difference(&state);
-    return code == CTL_OK ? print_result(ctl, &state) : code;
+    if (state.target != state.old_total)
+        add_difference(&state);
+    return print_result(ctl, &state);
 }
 
 const struct ctl_command ctl_set_command = {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/oom.h"
 #include "replica/ctl/lib/ctl.h"
 #include "replica/engine/core/vote_listing.h"
 
@@ -62,26 +63,22 @@ static void add_closed(json_t *votes, const char *name, json_t *forgotten)
 }
 
 /* Reads all pages of a listing, and passes each member of their "votes" to `add`. */
-static enum ctl_exit collect(struct ctl *ctl, const char *listing, json_t *votes,
-                             void (*add)(json_t *votes, const char *key, json_t *value))
+static void collect(struct ctl *ctl, const char *listing, json_t *votes,
+                    void (*add)(json_t *votes, const char *key, json_t *value))
 {
     json_t *after = NULL;
 
     do {
-        json_t *page, *value;
+        json_auto_t *page = ctl_must_request(
+            ctl, json_pack("{s:s, s:o*}", "do", listing, "after", after));
         const char *key;
-        const enum ctl_exit code = ctl_request(
-            ctl, json_pack("{s:s, s:o*}", "do", listing, "after", after), &page);
+        json_t *value;
 
-        if (code != CTL_OK)
-            return code;
         json_object_foreach(json_object_get(page, "votes"), key, value)
             add(votes, key, value);
         after = json_get_true(page, "more") ? json_incref(json_object_get(page, "last"))
                                             : NULL;
-        json_decref(page);
     } while (after != NULL);
-    return CTL_OK;
 }
 
 /* ---- sorting ---- */
@@ -91,18 +88,17 @@ static int compare_names(const void *a, const void *b)
     return strverscmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Returns the keys of an object as an array in natural order, or NULL if out of memory. */
+/* Returns the keys of an object as an array in natural order. */
 static json_t *sorted_keys(json_t *object)
 {
-    const char **keys = calloc(json_object_size(object) + 1, sizeof *keys), *key;
+    const char **keys = oom_checked(calloc(json_object_size(object) + 1, sizeof *keys)),
+               *key;
     json_t *array, *value;
     size_t count = 0;
 
-    if (keys == NULL)
-        return NULL;
     json_object_foreach(object, key, value) keys[count++] = key;
     qsort(keys, count, sizeof *keys, compare_names);
-    array = json_array();
+    array = oom_checked(json_array());
     for (size_t i = 0; i < count; i++)
         json_array_append_new(array, json_string(keys[i]));
     free(keys);
@@ -147,15 +143,14 @@ static const struct table_layout layout = {
     .print_plain = print_line,
 };
 
-/* Returns the names separated by spaces, or NULL if out of memory. */
+/* Returns the names separated by spaces. */
 static json_t *join_names(const json_t *names)
 {
-    char *text = malloc(json_array_size(names) * (NAME_MAX_BYTES + 1) + 1), *end = text;
+    char *text = oom_checked(malloc(json_array_size(names) * (NAME_MAX_BYTES + 1) + 1));
+    char *end = text;
     json_t *name, *joined;
     size_t i;
 
-    if (text == NULL)
-        return NULL;
     json_array_foreach(names, i, name) end =
         stpcpy(stpcpy(end, i > 0 ? " " : ""), json_string_value(name));
     joined = json_stringn(text, (size_t)(end - text));
@@ -185,7 +180,8 @@ static void print_row(struct table *table, json_t *row)
 /* Prints all votes, sorted by name or, if that is unknown, by their first counter. */
 static void print_all(struct table *table, json_t *votes)
 {
-    json_t *by_title = json_object(), *titles, *row, *title;
+    json_auto_t *by_title = json_object(), *titles = NULL;
+    json_t *row, *title;
     const char *hash;
     size_t i;
 
@@ -201,12 +197,8 @@ static void print_all(struct table *table, json_t *votes)
         json_object_set(by_title, key, row);
     }
     titles = sorted_keys(by_title);
-    if (titles == NULL)
-        table_add_new(table, NULL);
     json_array_foreach(titles, i, title)
         print_row(table, json_object_get(by_title, json_string_value(title)));
-    json_decref(titles);
-    json_decref(by_title);
 }
 
 static enum ctl_exit print_votes(const struct ctl *ctl, json_t *votes)
@@ -237,19 +229,12 @@ static enum ctl_exit print_votes(const struct ctl *ctl, json_t *votes)
 
 static enum ctl_exit votes_run(struct ctl *ctl)
 {
-    enum ctl_exit code;
-    json_t *votes;
+    json_auto_t *votes = json_object();
 
-    if (!ctl_check_names(ctl->cmdline->arg, ctl->cmdline->arg_count))
-        return CTL_USAGE;
-    votes = json_object();
-    code = collect(ctl, "voters", votes, add_voters);
-    if (code == CTL_OK)
-        code = collect(ctl, "closed", votes, add_closed);
-    if (code == CTL_OK)
-        code = print_votes(ctl, votes);
-    json_decref(votes);
-    return code;
+    ctl_check_names(ctl->cmdline->arg, ctl->cmdline->arg_count);
+    collect(ctl, "voters", votes, add_voters);
+    collect(ctl, "closed", votes, add_closed);
+    return print_votes(ctl, votes);
 }
 
 const struct ctl_command ctl_votes_command = {

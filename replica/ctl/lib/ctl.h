@@ -10,18 +10,11 @@
 #include "common/conf/conf.h"
 #include "common/request/verb.h"
 #include "replica/ctl/lib/cmdline.h"
+#include "replica/ctl/lib/exit.h"
 #include "replica/ctl/lib/node_client.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"
 #include "replica/output/table.h"
-
-enum ctl_exit {
-    CTL_OK = 0,
-    CTL_FAILED = 1,
-    CTL_USAGE = 2,
-    CTL_UNREACHABLE = 3,
-    CTL_INCOMPLETE = 4, /* part of the requested history is no longer in the log */
-};
 
 struct ctl {
     const struct ctl_cmdline *cmdline;
@@ -102,12 +95,6 @@ extern const char ctl_default_conf[];
  * there is none, or if -d overrides the variable. */
 const char *ctl_chosen_conf(const struct ctl *ctl);
 
-/* Appends a word, or words that belong on one line, to the running command's synopsis. */
-void ctl_usage_append(const char *words);
-/* Prints a usage error and that synopsis. Returns CTL_USAGE. */
-enum ctl_exit ctl_usage_error(const char *format, ...)
-    __attribute__((format(printf, 1, 2)));
-
 /* The node's paths and identity, from -d, -c or the default tally.conf. Members that are
  * not specified there are "". */
 struct ctl_location {
@@ -129,14 +116,14 @@ enum ctl_exit ctl_locate_node(const struct ctl *ctl, struct ctl_location *locati
  * an error and returns false if the path is empty or too long. */
 bool ctl_resolve_path(const struct ctl *ctl, const char *arg, char path[PATH_MAX]);
 
-/* Parses --limit; *limit is UINT64_MAX if the option is absent. Prints an error and
- * returns false if its value is not a positive number. */
-bool ctl_parse_limit(const struct ctl *ctl, uint64_t *limit);
+/* Returns the value of --limit, or UINT64_MAX if it is absent. Exits unless it is a positive number. */
+uint64_t ctl_parse_limit(const struct ctl *ctl);
 
-/* Validate counter names, and a --reason that will be stored in the log. Both print an
- * error and return false on invalid input. */
-bool ctl_check_names(char *const *names, int count);
-bool ctl_check_reason(const char *reason);
+/* These exit if a counter's name is invalid, or a --reason for the log, which may be NULL. */
+void ctl_check_names(char *const *names, int count);
+void ctl_check_reason(const char *reason);
+/* Exits if the node is stopped. `prefix` starts the message, as in "cannot count". */
+void ctl_require_running(const struct ctl *ctl, const char *prefix);
 
 /* Returns true if the item's "name" matches the shell glob, or if that is NULL. */
 bool ctl_name_matches(const char *pattern, const json_t *item);
@@ -148,6 +135,9 @@ bool ctl_name_matches(const char *pattern, const json_t *item);
 enum ctl_exit ctl_request(struct ctl *ctl, json_t *request, json_t **response);
 /* As ctl_request() for "status", but reuses the latest response. A command that polls needs ctl_request(). */
 enum ctl_exit ctl_status(struct ctl *ctl, json_t **status);
+/* These two return the response, which the caller owns, and exit after an error. */
+json_t *ctl_must_request(struct ctl *ctl, json_t *request);
+json_t *ctl_must_status(struct ctl *ctl);
 
 /* Prints one problem that the health check verdict_of() found on the node. In the
  * suggested fix (JSON member "do") only the first line is word-wrapped; the remaining

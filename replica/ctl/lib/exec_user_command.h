@@ -12,5 +12,8 @@ enum { EXEC_ERROR_SIZE = 128 };
  * for example "exited with status 1". */
 bool exec_command(char *const *argv, const char *cwd, int out,
                   char error[EXEC_ERROR_SIZE]);
+/* Does the same for a command of /bin/sh, with the standard output of this process. */
+bool exec_shell_command(const char *command, const char *cwd,
+                        char error[EXEC_ERROR_SIZE]);
 
 #endif

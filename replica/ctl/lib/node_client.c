@@ -122,8 +122,7 @@ void ctl_node_close(struct ctl_node *node)
     if (node->dial_ready)
         dial_free(&node->dial);
     node->dial_ready = false;
-    json_decref(node->status);
-    node->status = NULL;
+    json_decrefp(&node->status);
     ctl_node_unload(node);
 }
 
@@ -150,8 +149,7 @@ static enum err check_reply(json_t **reply, bool tell)
         return ERR_OK;
     if (tell)
         ctl_complain("%s", error);
-    json_decref(*reply);
-    *reply = NULL;
+    json_decrefp(reply);
     return ERR_REFUSED;
 }
 
@@ -168,8 +166,7 @@ static enum err read_reply(struct ctl_node *node, const uint8_t *bytes, size_t l
         return ERR_OK;
     snprintf(node->busy_reason, sizeof node->busy_reason, "%s",
              json_get_text(*reply, "error", "Busy"));
-    json_decref(*reply);
-    *reply = NULL;
+    json_decrefp(reply);
     return ERR_FULL;
 }
 
@@ -223,8 +220,7 @@ static enum err ready_dial(struct ctl_node *node)
 /* Returns the text to send, or NULL if out of memory. */
 static char *format_request(const struct ctl_node *node, const json_t *request)
 {
-    json_t *copy = json_copy((json_t *)request);
-    char *text;
+    json_auto_t *copy = json_copy((json_t *)request);
 
     if (node->logs_authors) {
         const struct author_claim claim = ctl_operation();
@@ -232,9 +228,7 @@ static char *format_request(const struct ctl_node *node, const json_t *request)
         json_object_set_new(copy, "operation", json_string(claim.key.at));
         json_object_set_new(copy, "token_user", json_string(claim.user.at));
     }
-    text = json_dumps(copy, JSON_COMPACT);
-    json_decref(copy);
-    return text;
+    return json_dumps(copy, JSON_COMPACT);
 }
 
 /* Errors: as in common/ipc/dial.h; ERR_MALFORMED; ERR_FULL: it said all the time that it could not yet;
@@ -262,26 +256,23 @@ static void exit_if_too_old(const json_t *status)
 {
     const char *version = json_get_text(status, "version", OLDEST_NODE);
 
-    if (strverscmp(version, OLDEST_NODE) >= 0)
-        return;
-    ctl_complain(
-        ADVICE("the running node has version %.32s, but this tallyctl needs " OLDEST_NODE
-               " or later, so nothing was done. " RESTART_ADVICE,
-               RESTART, ""),
-        version);
-    exit(CTL_FAILED);
+    if (strverscmp(version, OLDEST_NODE) < 0)
+        ctl_die(
+            CTL_FAILED,
+            ADVICE(
+                "the running node has version %.32s, but this tallyctl needs " OLDEST_NODE
+                " or later, so nothing was done. " RESTART_ADVICE,
+                RESTART, ""),
+            version);
 }
 
 static enum err ask_status(struct ctl_node *node, uint64_t end_ms)
 {
-    json_t *request = ctl_plain_request("status"), *reply = NULL;
+    json_auto_t *request = ctl_plain_request("status"), *reply = NULL;
     const enum err err = ask_until(node, request, end_ms, &reply);
 
-    json_decref(request);
-    if (err != ERR_OK) {
-        json_decref(reply);
+    if (err != ERR_OK)
         return err;
-    }
     if (node->needs_version_check) {
         exit_if_too_old(reply);
         node->logs_authors =
@@ -292,7 +283,7 @@ static enum err ask_status(struct ctl_node *node, uint64_t end_ms)
         node_time_zone_adopt(reply);
     node->needs_version_check = false;
     json_decref(node->status);
-    node->status = reply;
+    node->status = json_incref(reply);
     return ERR_OK;
 }
 
@@ -332,10 +323,8 @@ static enum err get_reply(struct ctl_node *node, json_t *request, unsigned wait_
         return ERR_MEMORY;
     err = ask_within(node, request, wait_ms, reply);
     json_decref(request);
-    if (err == ERR_OK)
-        return ERR_OK;
-    json_decref(*reply);
-    *reply = NULL;
+    if (err != ERR_OK)
+        json_decrefp(reply);
     return err;
 }
 
@@ -508,8 +497,7 @@ enum err ctl_node_request(struct ctl_node *node, json_t *request, json_t **respo
         return check_reply(response, true) == ERR_OK ? ERR_OK : ERR_AGAIN;
     if (err == ERR_OK)
         return check_reply(response, true);
-    json_decref(*response);
-    *response = NULL;
+    json_decrefp(response);
     return err;
 }
 
@@ -532,6 +520,16 @@ enum err ctl_read_public_key(struct public_key *key)
     *key = pair.public;
     sodium_memzero(&pair, sizeof pair);
     return err;
+}
+
+unsigned ctl_status_country(const json_t *status)
+{
+    return (unsigned)json_get_number(json_object_get(status, "settings"), "country");
+}
+
+const json_t *ctl_status_nodes(const json_t *status)
+{
+    return json_object_get(json_object_get(status, "nodes"), "list");
 }
 
 bool ctl_status_key(const json_t *status, struct public_key *key)

@@ -104,6 +104,10 @@ enum err ctl_read_public_key(struct public_key *key);
 /* Extracts the node's public key from a "status" response. Returns false if it has
  * none. */
 bool ctl_status_key(const json_t *status, struct public_key *key);
+/* Returns the country calling code in a "status" response, or 0 if it has none. */
+unsigned ctl_status_country(const json_t *status);
+/* Returns its array of the cluster's members, or NULL if the node has no roster. */
+const json_t *ctl_status_nodes(const json_t *status);
 
 /* For a running node that did not respond: determines whether its state process is hung
  * or has not finished recovery yet, and stores the result in *readiness. */

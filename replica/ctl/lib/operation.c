@@ -7,14 +7,20 @@
 
 static char key[OPERATION_KEY_MAX + 1];
 
-static void choose_key(const char *kind)
+const char *ctl_random_id(char text[ID_HEX + 1])
 {
-    char hex[ID_HEX + 1];
     struct id id;
 
     randombytes_buf(&id, sizeof id);
-    id_format(&id, hex);
-    snprintf(key, sizeof key, "%s%s", kind, hex);
+    id_format(&id, text);
+    return text;
+}
+
+static void choose_key(const char *kind)
+{
+    char id[ID_HEX + 1];
+
+    snprintf(key, sizeof key, "%s%s", kind, ctl_random_id(id));
 }
 
 void ctl_operation_is_import(void)

@@ -79,6 +79,36 @@ class Commands(Cluster):
         self.every(node, lambda name: 3 if name in ONLINE | {"status"} else 0)
         self.assertEqual(snapshot(node.state), before)
 
+    def test_every_command_reports_a_failed_write_and_a_stopped_node(self):
+        node = self.node(scripts="").start()
+        node.ctl("remember", "agent=201")
+        node.ctl("count", "votes")
+        node.ctl("count", "faxes", "--of", "anna")
+        with open(node.conf, encoding="utf-8") as read_only:
+            for name in sorted(set(commands()) - LIVE - {"restore", "etcd", "epoch"}):
+                words = ["token", "desk"] if name == "token" else self.words(name, node)
+                done = subprocess.run([TALLYCTL, *words], stdout=read_only, stderr=subprocess.PIPE, text=True,
+                                      check=False, timeout=60)
+                with self.subTest(command=name):
+                    self.assertEqual(done.returncode, 1, done.stderr)
+                    self.assertEqual(done.stderr.count("tallyctl: cannot write the output: "), 1, done.stderr)
+        node.stop()
+        for name in sorted(ONLINE | {"epoch", "unlock", "watch"}):
+            done = run(TALLYCTL, *self.words(name, node), check=False)
+            with self.subTest(command=name):
+                self.assertEqual((done.returncode, done.stdout), (3, ""))
+                self.assertRegex(done.stderr, r"\Atallyctl: .*the node is not running.*\n\Z")
+
+    def test_output_that_precedes_a_failure_is_flushed(self):
+        node = self.node(scripts="").start()
+        node.ctl("count", "faxes", "--of", "anna", "--max", "1")
+        words = [TALLYCTL, "-d", node.state, "--json", "count", "faxes", "--of", "anna", "--max", "1"]
+        done = run(*words, check=False)
+        self.assertEqual((done.returncode, json.loads(done.stdout)["status"]), (1, "DENIED"))
+        with open(node.conf, encoding="utf-8") as read_only:
+            lost = subprocess.run(words, stdout=read_only, stderr=subprocess.PIPE, text=True, check=False, timeout=60)
+        self.assertEqual(lost.stderr, done.stderr + "tallyctl: cannot write the output: Bad file descriptor\n")
+
     def test_a_cluster_under_load(self):
         members = self.cluster()
         loads = [subprocess.Popen([AGICALL, "--load", "--duration", "15m", "--rate", "10", "--expect", "close",

@@ -27,7 +27,7 @@ static const char *address_in_roster(const json_t *status)
     const json_t *node;
     size_t i;
 
-    json_array_foreach(json_object_get(json_object_get(status, "nodes"), "list"), i, node)
+    json_array_foreach(ctl_status_nodes(status), i, node)
     {
         if (json_get_true(node, "self"))
             return json_get_text(node, "address", NULL);

@@ -16,7 +16,7 @@ static const json_t *find_settings(const json_t *status, const struct public_key
     const json_t *node, *found = NULL;
     size_t i;
 
-    json_array_foreach(json_object_get(json_object_get(status, "nodes"), "list"), i, node)
+    json_array_foreach(ctl_status_nodes(status), i, node)
     {
         const json_t *settings = json_object_get(node, "settings");
         struct public_key key;
@@ -31,15 +31,11 @@ static const json_t *find_settings(const json_t *status, const struct public_key
 
 static bool node_has_country(struct ctl *ctl, unsigned country)
 {
-    json_t *status;
-    bool has;
+    json_auto_t *status = NULL;
 
-    if (ctl_node_try_request(&ctl->node, ctl_plain_request("status"), CTL_TIMEOUT_MS,
-                             &status) != ERR_OK)
-        return false;
-    has = json_get_unsigned(json_object_get(status, "settings"), "country") == country;
-    json_decref(status);
-    return has;
+    return ctl_node_try_request(&ctl->node, ctl_plain_request("status"), CTL_TIMEOUT_MS,
+                                &status) == ERR_OK &&
+           ctl_status_country(status) == country;
 }
 
 static bool reload(struct ctl *ctl, unsigned country)

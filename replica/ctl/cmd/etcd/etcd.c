@@ -7,7 +7,7 @@
 #include "replica/ctl/cmd/etcd/etcd_server_settings.h"
 #include "replica/ctl/lib/ctl.h"
 
-static enum ctl_exit print_settings(const struct ctl *ctl, const struct conf *conf)
+static void print_settings(const struct ctl *ctl, const struct conf *conf)
 {
     const char *node =
         ctl->cmdline->arg_count > 0 ? ctl->cmdline->arg[0] : conf->node_name;
@@ -15,10 +15,8 @@ static enum ctl_exit print_settings(const struct ctl *ctl, const struct conf *co
     struct conf_error error;
     char *text = etcd_settings_generate(conf, node, &error);
 
-    if (text == NULL) {
-        ctl_complain("%s", error.text);
-        return CTL_FAILED;
-    }
+    if (text == NULL)
+        ctl_die(CTL_FAILED, "%s", error.text);
     if (unmatched != NULL)
         ctl_complain("%s:%u: no node matches %s, so it is left out of the etcd cluster",
                      conf->path, unmatched->line, unmatched->url);
@@ -28,7 +26,6 @@ static enum ctl_exit print_settings(const struct ctl *ctl, const struct conf *co
     else
         fputs(text, stdout);
     free(text);
-    return CTL_OK;
 }
 
 static enum ctl_exit etcd_run(struct ctl *ctl)
@@ -36,17 +33,14 @@ static enum ctl_exit etcd_run(struct ctl *ctl)
     const char *path = ctl_chosen_conf(ctl);
     struct conf_error error;
     struct conf *conf;
-    enum ctl_exit code;
 
     if (ctl->cmdline->option[CTL_OPT_DIR] != NULL)
-        return ctl_usage_error("etcd needs a tally.conf: specify it with -c");
-    if (conf_read(path != NULL ? path : ctl_default_conf, &conf, &error) != ERR_OK) {
-        ctl_complain("%s", error.text);
-        return CTL_FAILED;
-    }
-    code = print_settings(ctl, conf);
+        ctl_die(CTL_USAGE, "etcd needs a tally.conf: specify it with -c");
+    if (conf_read(path != NULL ? path : ctl_default_conf, &conf, &error) != ERR_OK)
+        ctl_die(CTL_FAILED, "%s", error.text);
+    print_settings(ctl, conf);
     conf_free(conf);
-    return code;
+    return CTL_OK;
 }
 
 const struct ctl_command ctl_etcd_command = {

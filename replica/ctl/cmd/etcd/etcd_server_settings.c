@@ -6,6 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/base/oom.h"
+
 struct node {
     /* `address` is the "host:port" at which peers reach the node */
     const char *name, *address;
@@ -295,13 +297,8 @@ char *etcd_settings_generate(const struct conf *conf, const char *node,
     endpoint = find_endpoint(conf, &nodes, node, error);
     if (endpoint == NULL)
         return NULL;
-    out = open_memstream(&text, &len);
-    if (out != NULL) {
-        print_all(out, conf, &nodes, node, endpoint->url);
-        if (fclose(out) == 0)
-            return text;
-        free(text);
-    }
-    conf_error_set(error, conf->path, 0, "out of memory");
-    return NULL;
+    out = oom_checked(open_memstream(&text, &len));
+    print_all(out, conf, &nodes, node, endpoint->url);
+    oom_check(fclose(out) == 0);
+    return text;
 }

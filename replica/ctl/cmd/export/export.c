@@ -1,6 +1,5 @@
 /* replica/ctl/cmd/export/export.c: The command tallyctl export, which writes the audit
  * trail as CSV or JSON lines. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -87,8 +86,8 @@ static void print(void *arg, const struct event *event)
     const bool changes_total = count_record_changes_total(event);
 
     if (e->sums.dimensions > 0) {
-        if (changes_total && !sums_add(&e->sums, event))
-            ctl_out_fail(ENOMEM);
+        if (changes_total)
+            sums_add(&e->sums, event);
     } else if (e->json) {
         ctl_print_json_new(count_record_json(event));
     } else if (changes_total && e->excel) {
@@ -98,14 +97,13 @@ static void print(void *arg, const struct event *event)
     }
 }
 
-static enum ctl_exit end(void *arg, enum ctl_exit code)
+static void end(void *arg, bool has_failed)
 {
     struct export_state *e = arg;
 
-    if (code == CTL_OK && e->sums.dimensions > 0 && !ctl_out_broken())
+    if (!has_failed && e->sums.dimensions > 0 && !ctl_out_broken())
         sums_print(&e->sums, e->json ? TABLE_JSON : e->excel ? TABLE_EXCEL : TABLE_CSV);
     sums_clear(&e->sums);
-    return code;
 }
 
 static enum ctl_exit export_run(struct ctl *ctl)
@@ -124,12 +122,12 @@ static enum ctl_exit export_run(struct ctl *ctl)
     if (all_events_requested(ctl))
         return all_events_run(ctl, table_is_text(ctl->format) ? TABLE_CSV : ctl->format);
     if (ctl->cmdline->option[CTL_OPT_OF] != NULL)
-        return ctl_usage_error("--of requires --all");
+        ctl_die(CTL_USAGE, "--of requires --all");
     if (by != NULL && !sums_parse_by(by, &e.sums))
-        return ctl_usage_error(
-            "--by %.64s: expected hour, day, counter or node, or a comma-separated "
-            "list such as hour,counter",
-            by);
+        ctl_die(CTL_USAGE,
+                "--by %.64s: expected hour, day, counter or node, or a comma-separated "
+                "list such as hour,counter",
+                by);
     return event_list_run(ctl, &list);
 }
 

@@ -38,8 +38,8 @@ struct sums {
 /* Parses the value of --by, such as "hour,counter". Returns false if a dimension is
  * unknown or repeated, or if both hour and day are given. */
 bool sums_parse_by(const char *text, struct sums *sums);
-/* Adds a count, a correction or a reversal to its group. Returns false if out of memory. */
-bool sums_add(struct sums *sums, const struct event *event);
+/* Adds a count, a correction or a reversal to its group. */
+void sums_add(struct sums *sums, const struct event *event);
 /* Sorts the groups by their columns, from left to right. Names compare bytewise. */
 void sums_sort(struct sums *sums);
 void sums_clear(struct sums *sums);

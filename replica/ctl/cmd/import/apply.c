@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/oom.h"
 #include "replica/control/control.h"
 #include "replica/ctl/cmd/import/import.h"
 #include "replica/ctl/cmd/set.h"
@@ -28,10 +29,9 @@ struct batch {
     size_t count;
 };
 
-bool import_reject(struct import_entry *entry, const char *error)
+void import_reject(struct import_entry *entry, const char *error)
 {
-    entry->error = strdup(error);
-    return entry->error != NULL;
+    entry->error = oom_checked(strdup(error));
 }
 
 /* ---- current totals ---- */
@@ -40,7 +40,8 @@ bool import_reject(struct import_entry *entry, const char *error)
  * in request order, omitting those that do not exist. */
 static enum ctl_exit read_totals(struct ctl *ctl, const struct batch *b)
 {
-    json_t *names = json_array(), *response;
+    json_auto_t *response = NULL;
+    json_t *names = json_array();
     enum ctl_exit code;
     size_t found = 0;
 
@@ -58,11 +59,10 @@ static enum ctl_exit read_totals(struct ctl *ctl, const struct batch *b)
         b->entry[i]->old_total = exists ? json_get_number(counter, "total") : 0;
         found += exists;
     }
-    json_decref(response);
     return CTL_OK;
 }
 
-static bool reject_too_large(struct import_entry *e)
+static void reject_too_large(struct import_entry *e)
 {
     char error[128];
 
@@ -70,31 +70,29 @@ static bool reject_too_large(struct import_entry *e)
              "one import can add at most %" PRId64
              " to a counter, and this one is at %" PRId64,
              (int64_t)SET_CORRECTIONS_MAX * INT32_MAX, e->old_total);
-    return import_reject(e, error);
+    import_reject(e, error);
 }
 
 /* Reduces the batch to the lines whose counters need a correction, and marks the others
- * as done. Returns false if out of memory. */
-static bool filter_batch(const struct import *import, struct batch *b)
+ * as done. */
+static void filter_batch(const struct import *import, struct batch *b)
 {
     size_t count = 0;
-    bool alloc_ok = true;
 
-    for (size_t i = 0; i < b->count && alloc_ok; i++) {
+    for (size_t i = 0; i < b->count; i++) {
         struct import_entry *e = b->entry[i];
 
         e->new_total = e->old_total;
         if (e->old_total < e->target && !set_is_within_reach(e->old_total, e->target))
-            alloc_ok = reject_too_large(e);
+            reject_too_large(e);
         else if (e->old_total < e->target && import->dry_run)
             e->new_total = e->target;
         if (e->error == NULL && e->new_total < e->target)
             b->entry[count++] = e;
         else
-            e->done = alloc_ok;
+            e->done = true;
     }
     b->count = count;
-    return alloc_ok;
 }
 
 /* ---- corrections ---- */
@@ -137,7 +135,8 @@ static enum ctl_exit handle_already_applied(struct ctl *ctl, struct import_entry
         "already imported, but the counter has been lowered since; run: tallyctl set %s "
         "%" PRId64,
         e->name, e->target);
-    return import_reject(e, error) ? CTL_OK : CTL_FAILED;
+    import_reject(e, error);
+    return CTL_OK;
 }
 
 static enum ctl_exit handle_response(struct ctl *ctl, struct import_entry *e,
@@ -151,10 +150,10 @@ static enum ctl_exit handle_response(struct ctl *ctl, struct import_entry *e,
         e->new_total = response->total;
         return CTL_OK;
     }
-    if (response->status == STATUS_DENIED)
-        return import_reject(e, correction_strerror(&item->request, response))
-                   ? CTL_OK
-                   : CTL_FAILED;
+    if (response->status == STATUS_DENIED) {
+        import_reject(e, correction_strerror(&item->request, response));
+        return CTL_OK;
+    }
     ctl_complain("line %u: %s", e->line, correction_strerror(&item->request, response));
     return CTL_FAILED;
 }
@@ -188,8 +187,8 @@ static enum ctl_exit apply_batch(struct ctl *ctl, const struct import *import,
 {
     enum ctl_exit code = b->count > 0 ? read_totals(ctl, b) : CTL_OK;
 
-    if (code == CTL_OK && !filter_batch(import, b))
-        code = CTL_FAILED;
+    if (code == CTL_OK)
+        filter_batch(import, b);
     while (code == CTL_OK && b->count > 0)
         code = interrupt_seen() ? CTL_FAILED : submit_corrections(ctl, import, b);
     return code;
@@ -198,8 +197,8 @@ static enum ctl_exit apply_batch(struct ctl *ctl, const struct import *import,
 enum ctl_exit import_apply(struct ctl *ctl, struct import *import)
 {
     struct progress progress = progress_begin("import", import->file.document.len);
-    struct batch *b = malloc(sizeof *b);
-    enum ctl_exit code = b != NULL ? CTL_OK : CTL_FAILED;
+    struct batch *b = oom_checked(malloc(sizeof *b));
+    enum ctl_exit code = CTL_OK;
     size_t next = 0;
 
     ctl_operation_is_import();

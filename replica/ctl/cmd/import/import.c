@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/array.h"
+#include "common/base/oom.h"
 #include "common/import/totals/totals_file.h"
 #include "replica/ctl/cmd/import/import.h"
 #include "replica/ctl/lib/input/read_file.h"
@@ -14,19 +15,19 @@
 
 /* ---- input ---- */
 
-static bool add_entry(struct import *import, const struct totals_file_row *row)
+static void add_entry(struct import *import, const struct totals_file_row *row)
 {
     struct import_entry *e;
 
-    if (!ARRAY_RESERVE(import->entry, import->count, import->capacity))
-        return false;
+    oom_check(ARRAY_RESERVE(import->entry, import->count, import->capacity));
     e = &import->entry[import->count++];
     *e = (struct import_entry){.line = row->line,
                                .target = row->total,
                                .is_sum = row->is_sum,
                                .named_like_sum = row->named_like_sum};
     memcpy(e->name, row->name, sizeof e->name);
-    return row->error[0] == '\0' || import_reject(e, row->error);
+    if (row->error[0] != '\0')
+        import_reject(e, row->error);
 }
 
 struct entry_ref {
@@ -42,38 +43,35 @@ static int by_name_and_line(const void *a, const void *b)
     return order != 0 ? order : x->line < y->line ? -1 : 1;
 }
 
-static bool reject_duplicate(struct import_entry *e, const struct import_entry *first)
+static void reject_duplicate(struct import_entry *e, const struct import_entry *first)
 {
     char error[NAME_MAX_BYTES + 64];
 
     snprintf(error, sizeof error, "%s already appears on line %u", e->name, first->line);
-    return import_reject(e, error);
+    import_reject(e, error);
 }
 
 /* Rejects every line that repeats an earlier line's name. The first line is imported; the
  * user has to decide which one is right. */
-static bool reject_duplicates(struct import *import)
+static void reject_duplicates(struct import *import)
 {
-    struct entry_ref *sorted = calloc(import->count + 1, sizeof *sorted);
-    bool ok = sorted != NULL;
+    struct entry_ref *sorted = oom_checked(calloc(import->count + 1, sizeof *sorted));
     size_t first = 0;
 
-    for (size_t i = 0; ok && i < import->count; i++)
+    for (size_t i = 0; i < import->count; i++)
         sorted[i].entry = &import->entry[i];
-    if (ok)
-        qsort(sorted, import->count, sizeof *sorted, by_name_and_line);
-    for (size_t i = 1; ok && i < import->count; i++) {
+    qsort(sorted, import->count, sizeof *sorted, by_name_and_line);
+    for (size_t i = 1; i < import->count; i++) {
         if (strcmp(sorted[i].entry->name, sorted[first].entry->name) != 0)
             first = i;
         else if (sorted[i].entry->error == NULL && !sorted[i].entry->is_sum)
-            ok = reject_duplicate(sorted[i].entry, sorted[first].entry);
+            reject_duplicate(sorted[i].entry, sorted[first].entry);
     }
     free(sorted);
-    return ok;
 }
 
-/* Returns true, after giving advice, if the header is that of another tallyctl command. */
-static bool is_other_export(const struct import *import)
+/* Exits with advice if the header is that of another tallyctl command. */
+static void refuse_other_export(const struct import *import)
 {
     char header[128] = "";
 
@@ -84,14 +82,12 @@ static bool is_other_export(const struct import *import)
             (char)(import->file.document.text[i] == '\t' ? ','
                                                          : import->file.document.text[i]);
     if (strstr(header, "note,of,value") != NULL)
-        ctl_complain("this file contains notes: use tallyctl notes --import");
-    else if (strstr(header, "counter,amount,number,numbers") != NULL ||
-             strstr(header, "counts,amount,corrections") != NULL)
-        ctl_complain(
+        ctl_die(CTL_FAILED, "this file contains notes: use tallyctl notes --import");
+    if (strstr(header, "counter,amount,number,numbers") != NULL ||
+        strstr(header, "counts,amount,corrections") != NULL)
+        ctl_die(
+            CTL_FAILED,
             "this file contains counts from the log, which may not add up to the totals: import the output of tallyctl counters --format csv instead");
-    else
-        return false;
-    return true;
 }
 
 /* Returns true if most lines start with something like a phone number. */
@@ -113,27 +109,22 @@ static bool is_phone_list(const struct import *import)
     return 2 * numbers > import->count;
 }
 
-static bool read_entries(const struct ctl *ctl, struct import *import)
+static void read_entries(const struct ctl *ctl, struct import *import)
 {
     struct totals_file totals;
     struct totals_file_row row;
-    bool ok = true;
 
     if (!totals_file_init(&totals, import->file.document.text, import->file.document.len,
                           &import->file.options, &import->file.refusal)) {
         read_file_complain(ctl, "nothing was changed", &import->file.refusal);
-        return false;
+        ctl_must(CTL_FAILED);
     }
-    while (ok && totals_file_next(&totals, &row))
-        ok = add_entry(import, &row);
+    while (totals_file_next(&totals, &row))
+        add_entry(import, &row);
     import->header_line = totals.header_line;
-    if (!ok || !reject_duplicates(import)) {
-        ctl_complain("out of memory");
-        return false;
-    }
+    reject_duplicates(import);
     if (import->count == 0)
-        ctl_complain("no line contains a counter and a total");
-    return import->count > 0;
+        ctl_die(CTL_FAILED, "no line contains a counter and a total");
 }
 
 /* ---- output ---- */
@@ -173,8 +164,7 @@ static void print_text(const struct import_entry *e)
 {
     if (e->error != NULL) {
         printf("line %u is refused: ", e->line);
-        ctl_print_text(e->error, strlen(e->error));
-        putchar('\n');
+        ctl_print_line("", e->error);
         return;
     }
     printf("%-40s %18" PRId64 " %18" PRId64 "%s\n", e->name, e->old_total, e->new_total,
@@ -230,11 +220,9 @@ static enum ctl_exit import_file(struct ctl *ctl, struct import *import)
     enum ctl_exit code, printed;
     size_t done = 0;
 
-    code = read_file_open(ctl, import->path, &import->file);
-    if (code != CTL_OK)
-        return code;
-    if (is_other_export(import) || !read_entries(ctl, import))
-        return CTL_FAILED;
+    read_file_open(ctl, import->path, &import->file);
+    refuse_other_export(import);
+    read_entries(ctl, import);
     code = import_apply(ctl, import);
     while (done < import->count && import->entry[done].done)
         done++;
@@ -257,10 +245,8 @@ static enum ctl_exit import_run(struct ctl *ctl)
     const char *slash = strrchr(import.path, '/');
     enum ctl_exit code;
 
-    if (!import.dry_run && !ctl->node.running) {
-        ctl_complain("cannot import: the node is not running");
-        return CTL_UNREACHABLE;
-    }
+    if (!import.dry_run)
+        ctl_require_running(ctl, "cannot import");
     snprintf(import.reason, sizeof import.reason, "import of %s",
              slash != NULL ? slash + 1 : import.path);
     code = import_file(ctl, &import);

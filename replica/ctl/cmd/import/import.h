@@ -29,8 +29,8 @@ struct import {
     char reason[TAG_MAX_BYTES + 1];
 };
 
-/* Marks a line as rejected, with a copy of `error`. Returns false if out of memory. */
-bool import_reject(struct import_entry *entry, const char *error);
+/* Marks a line as rejected, with a copy of `error`. */
+void import_reject(struct import_entry *entry, const char *error);
 
 /* Raises each counter to its entry's target; a dry run only reads the current totals.
  * Entries that are not `done` afterwards can safely be imported again. Returns

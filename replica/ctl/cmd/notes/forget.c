@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/oom.h"
 #include "common/request/key.h"
 #include "common/request/refusal.h"
 #include "common/text/quantity.h"
@@ -98,10 +99,8 @@ static enum ctl_exit forget_notes(struct ctl *ctl, struct forget_state *f)
         code = f->code;
     if (code == CTL_OK && interrupt_seen())
         code = CTL_FAILED;
-    if (code == CTL_OK && f->total == 0) {
-        ctl_complain("nothing is stored as %s", f->name);
-        return CTL_FAILED;
-    }
+    if (code == CTL_OK && f->total == 0)
+        ctl_die(CTL_FAILED, "nothing is stored as %s", f->name);
     if (ctl->json)
         ctl_print_json_new(json_pack("{s:s, s:I, s:b}", "name", f->name, "keys",
                                      (json_int_t)f->total, "changed", !f->dry_run));
@@ -121,31 +120,16 @@ static enum ctl_exit forget_notes(struct ctl *ctl, struct forget_state *f)
     return code;
 }
 
-static enum ctl_exit forget_all(struct ctl *ctl, const char *name, bool is_quota)
+enum ctl_exit notes_forget_all(struct ctl *ctl, const char *name, bool is_quota)
 {
     struct forget_state f = {.name = name,
                              .is_quota = is_quota,
                              .dry_run = ctl->cmdline->option[CTL_OPT_YES] == NULL,
-                             .items = calloc(BATCH_SIZE, sizeof *f.items),
-                             .of = calloc(BATCH_SIZE, sizeof *f.of)};
-    enum ctl_exit code = CTL_FAILED;
+                             .items = oom_checked(calloc(BATCH_SIZE, sizeof *f.items)),
+                             .of = oom_checked(calloc(BATCH_SIZE, sizeof *f.of))};
+    const enum ctl_exit code = forget_notes(ctl, &f);
 
-    if (f.items == NULL || f.of == NULL)
-        ctl_complain("out of memory");
-    else
-        code = forget_notes(ctl, &f);
     free(f.items);
     free(f.of);
     return code;
-}
-
-enum ctl_exit notes_forget_all(struct ctl *ctl, const char *name)
-{
-    return forget_all(ctl, name, false);
-}
-
-enum ctl_exit notes_forget_all_quotas(struct ctl *ctl, const char *name)
-{
-    return ctl_check_names(ctl->cmdline->arg, 1) ? forget_all(ctl, name, true)
-                                                 : CTL_USAGE;
 }

@@ -37,24 +37,19 @@ static struct key_usage usage_of(const json_t *json)
                               (uint64_t)json_get_number(json, "max")};
 }
 
-static enum ctl_exit fetch_status(struct import *import)
+static void fetch_status(struct import *import)
 {
-    json_t *status, *capacity;
-    const enum ctl_exit code = ctl_status(import->ctl, &status);
+    json_auto_t *status = ctl_must_status(import->ctl);
+    json_t *capacity;
     size_t i;
 
-    if (code != CTL_OK)
-        return code;
-    import->file.options.country =
-        (unsigned)json_get_number(json_object_get(status, "settings"), "country");
+    import->file.options.country = ctl_status_country(status);
     import->retained = usage_of(json_object_get(status, "retained"));
     json_array_foreach(json_object_get(status, "capacity"), i, capacity)
     {
         if (strcmp(json_get_text(capacity, "kind", ""), "notes") == 0)
             import->notes = usage_of(capacity);
     }
-    json_decref(status);
-    return CTL_OK;
 }
 
 /* Returns true if the file is much smaller than the stored data, and fits even if all
@@ -88,34 +83,33 @@ static bool advance(void *arg, size_t bytes)
     return import->lookup == CTL_OK && !interrupt_seen();
 }
 
-static enum ctl_exit make_plan(struct import *import)
+static void make_plan(struct import *import)
 {
     struct importer *file = &import->file;
-    enum ctl_exit code = fetch_status(import);
     bool ok;
 
+    fetch_status(import);
     randombytes_buf(file->plan.seed, sizeof file->plan.seed);
-    if (code == CTL_OK && is_small_addition(import)) {
+    if (is_small_addition(import)) {
         file->fetch = fetch_key;
         if (file->options.name != NULL)
-            code = stored_notes_load_first(import->ctl, file->options.name, &file->plan);
-    } else if (code == CTL_OK) {
-        code = stored_notes_load_all(import->ctl, file->options.name, &file->plan);
+            stored_notes_load_first(import->ctl, file->options.name, &file->plan);
+    } else {
+        ctl_must(stored_notes_load_all(import->ctl, file->options.name, &file->plan));
     }
-    if (code != CTL_OK)
-        return code;
     import->report.progress = progress_begin("check", file->document.len);
     ok = importer_plan(file);
     progress_end(&import->report.progress);
-    if (ok || import->lookup != CTL_OK)
-        return import->lookup;
-    read_file_complain(import->ctl, "nothing was changed", &file->refusal);
-    return CTL_FAILED;
+    ctl_must(import->lookup);
+    if (!ok) {
+        read_file_complain(import->ctl, "nothing was changed", &file->refusal);
+        ctl_must(CTL_FAILED);
+    }
 }
 
 /* Deletion normally comes last, so that a caller is covered while a number gives way to
  * its prefix. It comes first if the new keys need the space. */
-static bool check_capacity(struct import *import)
+static void check_capacity(struct import *import)
 {
     const uint64_t counters = import->notes.max / 2;
     const size_t added = import->file.plan.changes[PLAN_ADDED];
@@ -124,7 +118,7 @@ static bool check_capacity(struct import *import)
              freed = 0;
 
     if (added == 0 || counters == 0)
-        return true;
+        return;
     if (needed > counters && import->deletion != IMPORT_KEEP) {
         import->deletion = IMPORT_DELETE_FIRST;
         for (size_t i = 0; i < import->file.plan.count; i++)
@@ -142,12 +136,12 @@ static bool check_capacity(struct import *import)
         needed = max_u64(needed, (import->retained.keys + freed) / 2 + 1);
     }
     if (needed > counters)
-        ctl_complain(
+        ctl_die(
+            CTL_FAILED,
             "nothing was changed: %zu new notes do not fit, because %scounters is %" PRIu64
             ". Set counters = %" PRIu64
             " or more in [log] of tally.conf on every node, and reload",
             added, cause, counters, needed);
-    return needed <= counters;
 }
 
 /* ---- the command ---- */
@@ -159,13 +153,10 @@ static enum ctl_exit import_file(struct import *import)
 
     import->file.options.now_ms = clock_wall_ms();
     interrupt_catch();
-    code = make_plan(import);
-    if (code != CTL_OK)
-        return code;
+    make_plan(import);
     report->reading = importer_reading(&import->file);
     import->deletion = import->file.deletes ? IMPORT_DELETE_LAST : IMPORT_KEEP;
-    if (!check_capacity(import))
-        return CTL_FAILED;
+    check_capacity(import);
     code = import_apply_notes(import->ctl, report, import->deletion);
     if (code != CTL_OK && report->dry_run)
         ctl_complain("nothing was changed: the preview is incomplete");
@@ -198,13 +189,9 @@ enum ctl_exit notes_import(struct ctl *ctl, const char *name, const char *file)
                    .terminal = isatty(STDOUT_FILENO) == 1}};
     enum ctl_exit code;
 
-    if (!ctl->node.running) {
-        ctl_complain("cannot import notes: the node is not running");
-        return CTL_UNREACHABLE;
-    }
-    code = read_file_open(ctl, file, &import.file);
-    if (code == CTL_OK)
-        code = import_file(&import);
+    ctl_require_running(ctl, "cannot import notes");
+    read_file_open(ctl, file, &import.file);
+    code = import_file(&import);
     importer_free(&import.file);
     return code;
 }

@@ -112,8 +112,7 @@ static void print_unused_line(const struct import_report *r, const struct import
                                      "error", json_of_bytes(l->error, strlen(l->error))));
     } else {
         printf("line %u is refused: ", l->row.line);
-        ctl_print_text(l->error, strlen(l->error));
-        putchar('\n');
+        ctl_print_line("", l->error);
     }
 }
 

@@ -82,10 +82,9 @@ static enum ctl_exit list_notes(struct ctl *ctl, const char *name)
     table_begin(&table, &layout, ctl->format);
     code = listing_match(ctl, "notes", name, print_note, &(struct listing){&table, name});
     table_end(&table);
-    if (code != CTL_OK || table.rows > 0 || name == NULL)
-        return code;
-    ctl_complain("nothing is stored as %.100s", name);
-    return CTL_FAILED;
+    if (code == CTL_OK && table.rows == 0 && name != NULL)
+        ctl_die(CTL_FAILED, "nothing is stored as %.100s", name);
+    return code;
 }
 
 static enum ctl_exit notes_run(struct ctl *ctl)
@@ -100,29 +99,29 @@ static enum ctl_exit notes_run(struct ctl *ctl)
 
     for (size_t i = 0; i < sizeof import_options / sizeof *import_options; i++)
         if (file == NULL && ctl->cmdline->option[import_options[i]] != NULL)
-            return ctl_usage_error("--%s requires --import",
-                                   ctl_option_rows[import_options[i]].name);
+            ctl_die(CTL_USAGE, "--%s requires --import",
+                    ctl_option_rows[import_options[i]].name);
     if (name == NULL && ctl->cmdline->option[CTL_OPT_REPLACE] != NULL)
-        return ctl_usage_error("--replace requires the name of the note to replace");
+        ctl_die(CTL_USAGE, "--replace requires the name of the note to replace");
     if (ctl->cmdline->option[CTL_OPT_MAX_DELETE] != NULL &&
         ctl->cmdline->option[CTL_OPT_REPLACE] == NULL)
-        return ctl_usage_error("--max-delete requires --replace");
+        ctl_die(CTL_USAGE, "--max-delete requires --replace");
     if (file != NULL && format != NULL)
-        return ctl_usage_error("--format and --import cannot be used together");
+        ctl_die(CTL_USAGE, "--format and --import cannot be used together");
     if (file == NULL && ctl_is_pattern(name))
         return list_notes(ctl, name);
     if (name != NULL && note_check_stored_name(name, strlen(name)) != NULL)
-        return ctl_usage_error("%.80s: %s. To read one key's note, use tallyctl recall",
-                               name, note_check_stored_name(name, strlen(name)));
+        ctl_die(CTL_USAGE, "%.80s: %s. To read one key's note, use tallyctl recall", name,
+                note_check_stored_name(name, strlen(name)));
     if (file != NULL)
         return notes_import(ctl, name, file);
     if (name != NULL && format != NULL && !ctl->json &&
         phone_note_named(name, strlen(name)) != PHONE_NOTES)
-        return ctl_usage_error("%s is reserved, so exports omit it: use tallyctl phones",
-                               name);
+        ctl_die(CTL_USAGE, "%s is reserved, so exports omit it: use tallyctl phones",
+                name);
     if (name != NULL && format != NULL && !ctl->json &&
         join_name_is_reserved(name, strlen(name)))
-        return ctl_usage_error("%s is reserved, so exports omit it", name);
+        ctl_die(CTL_USAGE, "%s is reserved, so exports omit it", name);
     return list_notes(ctl, name);
 }
 

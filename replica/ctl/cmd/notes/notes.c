@@ -55,12 +55,10 @@ static void report_missing(struct ctl *ctl, enum verb verb,
     if (any)
         snprintf(text + len, sizeof text - (size_t)len,
                  ", but there are notes with keys: tallyctl notes %s", request->name);
-    if (verb == VERB_RECALL) {
+    if (verb == VERB_RECALL)
         ctl_complain("%s", text);
-        return;
-    }
-    ctl_print_text(text, strlen(text));
-    putchar('\n');
+    else
+        ctl_print_line("", text);
 }
 
 /* Reports on standard error if a key that has no note of its own matches a prefix key. */
@@ -68,7 +66,7 @@ static void report_prefix_match(struct ctl *ctl,
                                 const struct ctl_component_request *request)
 {
     const char *of = request->given.option[VERB_OPTION_OF].at;
-    json_t *response;
+    json_auto_t *response = NULL;
 
     if (of == NULL || !ctl->node.running ||
         ctl_node_try_request(&ctl->node,
@@ -82,7 +80,6 @@ static void report_prefix_match(struct ctl *ctl,
             "a stored prefix matches %.128s, so recall with --match prefix finds it. "
             "To see the prefixes, run tallyctl notes %s",
             of, request->name);
-    json_decref(response);
 }
 
 static void report_forgotten(const struct ctl_component_request *request)
@@ -104,39 +101,28 @@ static enum ctl_exit run_verb(struct ctl *ctl, enum verb verb, const char *arg,
      * never existed. */
     const enum verb first = verb == VERB_FORGET ? VERB_RECALL : verb;
     struct ctl_component_request request;
+    json_auto_t *response = NULL, *forgotten = NULL;
     enum ctl_exit code;
-    json_t *response;
     bool missing, explained;
 
-    code = ctl_component_parse(ctl, verb_specs[verb].name, arg, &request);
-    if (code == CTL_OK)
-        code = ctl_component_submit(ctl, verb_specs[first].name, &request, &response);
+    ctl_component_parse(ctl, verb_specs[verb].name, arg, &request);
+    code = ctl_component_submit(ctl, verb_specs[first].name, &request, &response);
+    /* The note may exist at a peer even if it is missing here. */
+    if (code == CTL_OK && verb == VERB_FORGET)
+        code = ctl_component_submit(ctl, verb_specs[verb].name, &request, &forgotten);
     if (code != CTL_OK)
         return code;
     missing = first == VERB_RECALL && json_is_null(json_object_get(response, "value"));
-    /* The note may exist at a peer even if it is missing here. */
-    if (verb == VERB_FORGET) {
-        json_t *forgotten;
-
-        code = ctl_component_submit(ctl, verb_specs[verb].name, &request, &forgotten);
-        json_decref(missing ? forgotten : response);
-        if (!missing)
-            response = forgotten;
-        if (code != CTL_OK) {
-            json_decref(response);
-            return code;
-        }
-    }
     explained = missing && ctl_explain_unknown_country(ctl);
     if (ctl->json || (!missing && verb != VERB_FORGET))
-        print_value(ctl, request.name, response, value_only);
+        print_value(ctl, request.name,
+                    forgotten != NULL && !missing ? forgotten : response, value_only);
     else if (missing && !explained)
         report_missing(ctl, verb, &request);
     else if (!missing)
         report_forgotten(&request);
     if (missing && !ctl->json)
         report_prefix_match(ctl, &request);
-    json_decref(response);
     return missing && verb == VERB_RECALL ? CTL_FAILED : CTL_OK;
 }
 
@@ -151,7 +137,7 @@ static enum ctl_exit run_verb_on_args(struct ctl *ctl, enum verb verb)
                 ? quotas_forget(ctl, cmdline->arg[i])
                 : run_verb(ctl, verb, cmdline->arg[i], cmdline->arg_count == 1);
 
-        if (code == CTL_UNREACHABLE || code == CTL_USAGE)
+        if (code == CTL_UNREACHABLE)
             return code;
         /* Continue after any other failure, such as a missing note: the remaining notes
          * on the command line may exist. */
@@ -177,17 +163,18 @@ static enum ctl_exit forget_run(struct ctl *ctl)
     const bool all = cmdline->option[CTL_OPT_ALL] != NULL;
 
     if (!all && cmdline->option[CTL_OPT_YES] != NULL)
-        return ctl_usage_error("--yes requires --all");
+        ctl_die(CTL_USAGE, "--yes requires --all");
     if (all && (cmdline->arg_count != 1 || cmdline->option[CTL_OPT_OF] != NULL))
-        return ctl_usage_error("--all takes exactly one NOTE and no --of");
-    if (all && quotas_forget_applies(ctl, cmdline->arg[0]))
-        return notes_forget_all_quotas(ctl, cmdline->arg[0]);
+        ctl_die(CTL_USAGE, "--all takes exactly one NOTE and no --of");
+    if (all && quotas_forget_applies(ctl, cmdline->arg[0])) {
+        ctl_check_names(cmdline->arg, 1);
+        return notes_forget_all(ctl, cmdline->arg[0], true);
+    }
     if (all && note_check_stored_name(cmdline->arg[0], strlen(cmdline->arg[0])) != NULL)
-        return ctl_usage_error(
-            "%.80s: %s", cmdline->arg[0],
-            note_check_stored_name(cmdline->arg[0], strlen(cmdline->arg[0])));
+        ctl_die(CTL_USAGE, "%.80s: %s", cmdline->arg[0],
+                note_check_stored_name(cmdline->arg[0], strlen(cmdline->arg[0])));
     if (all && ctl->node.running)
-        return notes_forget_all(ctl, cmdline->arg[0]);
+        return notes_forget_all(ctl, cmdline->arg[0], false);
     return run_verb_on_args(ctl, VERB_FORGET);
 }
 

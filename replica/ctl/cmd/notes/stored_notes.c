@@ -3,6 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "common/base/oom.h"
 #include "common/import/listed_note.h"
 #include "common/request/key.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
@@ -49,36 +50,30 @@ enum ctl_exit stored_notes_load_all(struct ctl *ctl, const char *name, struct pl
     return finish(&loader, listing_each(ctl, "notes", name, add_note, &loader));
 }
 
-enum ctl_exit stored_notes_load_first(struct ctl *ctl, const char *name,
-                                      struct plan *plan)
+void stored_notes_load_first(struct ctl *ctl, const char *name, struct plan *plan)
 {
     enum { COUNT = 100 };
-    struct loader loader = begin(plan);
-    json_t *page, *note;
-    const enum ctl_exit code = ctl_request(
-        ctl, json_pack("{s:s, s:s, s:i}", "do", "notes", "name", name, "limit", COUNT),
-        &page);
+    json_auto_t *page = ctl_must_request(
+        ctl, json_pack("{s:s, s:s, s:i}", "do", "notes", "name", name, "limit", COUNT));
+    json_t *note;
     size_t i;
 
-    if (code != CTL_OK)
-        return finish(&loader, code);
     json_array_foreach(json_object_get(page, "notes"), i, note)
     {
-        (void)add_note(&loader, note);
+        oom_check(listed_note_add(plan, json_get_text(note, "name", ""), note));
     }
-    json_decref(page);
-    return finish(&loader, CTL_OK);
 }
 
 /* Uses a listing, because recall reports neither the stored spelling nor the expiry time.
  * The cursor is the greatest one that sorts before NAME "\0" KEY. */
-enum ctl_exit stored_notes_find(struct ctl *ctl, const char *name, struct slice key,
-                                json_t **note)
+static enum ctl_exit stored_notes_find(struct ctl *ctl, const char *name,
+                                       struct slice key, json_t **note)
 {
     const size_t name_len = strlen(name), len = name_len + (key.len > 0) + key.len;
     uint8_t cursor[UINT8_MAX];
     char after[2 * sizeof cursor + 1], buffer[OF_MAX_BYTES + 1];
-    json_t *page, *first;
+    json_auto_t *page = NULL;
+    json_t *first;
     struct slice found;
     enum ctl_exit code;
 
@@ -98,7 +93,6 @@ enum ctl_exit stored_notes_find(struct ctl *ctl, const char *name, struct slice 
     found = listed_note_key(first, buffer);
     if (found.len == key.len && memcmp(found.at, key.at, key.len) == 0)
         *note = json_incref(first);
-    json_decref(page);
     return CTL_OK;
 }
 
@@ -112,13 +106,12 @@ enum ctl_exit stored_notes_load_key(struct ctl *ctl, const char *name,
     if (request->of.len > 0)
         key_spellings(request, &s);
     for (size_t i = 0; i < s.count && code == CTL_OK; i++) {
-        json_t *note;
+        json_auto_t *note = NULL;
 
         code = stored_notes_find(ctl, name, (struct slice){s.key[i].bytes, s.key[i].len},
                                  &note);
         if (note != NULL)
             (void)add_note(&loader, note);
-        json_decref(note);
     }
     return finish(&loader, code);
 }

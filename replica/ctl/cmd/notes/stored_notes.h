@@ -7,14 +7,10 @@
 
 /* Adds all notes called `name` to the plan, or those of all names if it is NULL. */
 enum ctl_exit stored_notes_load_all(struct ctl *ctl, const char *name, struct plan *plan);
-/* Adds only the first notes of a list, which show what kind of keys it has. */
-enum ctl_exit stored_notes_load_first(struct ctl *ctl, const char *name,
-                                      struct plan *plan);
+/* Adds only the first notes of a list, which show what kind of keys it has. Exits after an error. */
+void stored_notes_load_first(struct ctl *ctl, const char *name, struct plan *plan);
 /* Adds the notes that the request's key may refer to, with a lookup for each spelling. */
 enum ctl_exit stored_notes_load_key(struct ctl *ctl, const char *name,
                                     const struct msg_request *request, struct plan *plan);
-/* Sets *note to the listing's item for exactly this key, or to NULL. The caller releases it. */
-enum ctl_exit stored_notes_find(struct ctl *ctl, const char *name, struct slice key,
-                                json_t **note);
 
 #endif

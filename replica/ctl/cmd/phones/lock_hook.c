@@ -3,10 +3,10 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/base/oom.h"
 #include "common/request/phone_lock.h"
 #include "common/text/time_text.h"
 #include "replica/ctl/lib/client/locked_phones.h"
@@ -32,13 +32,12 @@ struct tracked_lock {
 
 struct hook {
     struct ctl *ctl;
-    char *command;
+    const char *command;
     struct tracked_lock *locks; /* the latest lock of each phone */
     bool is_waiting;            /* for the node */
 };
 
-/* Returns false if out of memory. */
-static bool track(struct hook *h, const json_t *listed)
+static void track(struct hook *h, const json_t *listed)
 {
     const char *phone = json_get_text(listed, "phone", "");
     const uint64_t since_ms = json_get_unsigned(listed, "since_ms");
@@ -47,9 +46,7 @@ static bool track(struct hook *h, const json_t *listed)
     while (*lock != NULL && strcmp((*lock)->phone, phone) != 0)
         lock = &(*lock)->next;
     if (*lock == NULL) {
-        *lock = calloc(1, sizeof **lock + strlen(phone) + 1);
-        if (*lock == NULL)
-            return false;
+        *lock = oom_checked(calloc(1, sizeof **lock + strlen(phone) + 1));
         memcpy((*lock)->phone, phone, strlen(phone) + 1);
     }
     if ((*lock)->since_ms != since_ms) {
@@ -59,7 +56,6 @@ static bool track(struct hook *h, const json_t *listed)
                              ? LOCK_BY_MINUTES
                              : LOCK_BY_CALLS;
     }
-    return true;
 }
 
 /* Reads or writes the lock's note. Returns false if the request failed. Otherwise sets
@@ -67,32 +63,28 @@ static bool track(struct hook *h, const json_t *listed)
 static bool access_note(struct hook *h, const struct tracked_lock *lock, bool writes,
                         bool *is_reported)
 {
-    json_t *value = json_sprintf("%llu", (unsigned long long)lock->since_ms),
-           *request = json_pack("{s:s, s:s, s:s, s:O*}", "do",
-                                writes ? "remember" : "recall", "name", REPORTED_NOTE,
-                                "of", lock->phone, "value", writes ? value : NULL),
-           *response = NULL;
+    json_auto_t *value = json_sprintf("%llu", (unsigned long long)lock->since_ms),
+                *response = NULL;
+    json_t *request =
+        json_pack("{s:s, s:s, s:s, s:O*}", "do", writes ? "remember" : "recall", "name",
+                  REPORTED_NOTE, "of", lock->phone, "value", writes ? value : NULL);
     const enum err err =
         ctl_node_try_request(&h->ctl->node, request, TIMEOUT_MS, &response);
 
     *is_reported = json_equal(json_object_get(response, "value"), value);
-    json_decref(response);
-    json_decref(value);
     return err == ERR_OK;
 }
 
 /* Returns false, after scheduling a retry, if the command fails. */
 static bool run_command(const struct hook *h, struct tracked_lock *lock)
 {
-    char shell[] = "/bin/sh", option[] = "-c", error[EXEC_ERROR_SIZE],
-         since[TIME_TEXT_SIZE];
-    char *const argv[] = {shell, option, h->command, NULL};
+    char error[EXEC_ERROR_SIZE], since[TIME_TEXT_SIZE];
 
     time_text_iso(lock->since_ms, since);
     setenv("TALLY_PHONE", lock->phone, 1);
     setenv("TALLY_SINCE", since, 1);
     setenv("TALLY_BOUND", lock_bound_name(lock->bound), 1);
-    if (exec_command(argv, h->ctl->cwd, STDOUT_FILENO, error)) {
+    if (exec_shell_command(h->command, h->ctl->cwd, error)) {
         lock->backoff_s = 0;
         return true;
     }
@@ -118,11 +110,9 @@ static void advance(struct hook *h, struct tracked_lock *lock)
         lock->stage = DONE;
 }
 
-/* Returns false if out of memory. */
-static bool poll_locks(struct hook *h)
+static void poll_locks(struct hook *h)
 {
-    json_t *locks;
-    bool ok = true;
+    json_auto_t *locks = NULL;
 
     (void)ctl_node_refresh(&h->ctl->node);
     locks = locked_phones_fetch(&h->ctl->node);
@@ -132,18 +122,17 @@ static bool poll_locks(struct hook *h)
     else if (locks != NULL && h->is_waiting)
         ctl_complain("the node is responding again");
     h->is_waiting = locks == NULL;
-    for (size_t i = 0; ok && i < json_array_size(locks); i++)
-        ok = track(h, json_array_get(locks, i));
-    json_decref(locks);
-    return ok;
+    for (size_t i = 0; i < json_array_size(locks); i++)
+        track(h, json_array_get(locks, i));
 }
 
 enum ctl_exit lock_hook_run(struct ctl *ctl, const char *command)
 {
-    struct hook h = {.ctl = ctl, .command = strdup(command)};
+    struct hook h = {.ctl = ctl, .command = command};
 
     interrupt_catch();
-    while (h.command != NULL && !interrupt_seen() && poll_locks(&h)) {
+    while (!interrupt_seen()) {
+        poll_locks(&h);
         for (struct tracked_lock *l = h.locks; l != NULL && !interrupt_seen();
              l = l->next)
             advance(&h, l);
@@ -155,9 +144,5 @@ enum ctl_exit lock_hook_run(struct ctl *ctl, const char *command)
         free(h.locks);
         h.locks = next;
     }
-    free(h.command);
-    if (interrupt_seen())
-        return CTL_OK;
-    ctl_complain("out of memory");
-    return CTL_FAILED;
+    return CTL_OK;
 }

@@ -66,7 +66,7 @@ static enum ctl_exit locks_run(struct ctl *ctl)
     enum ctl_exit code;
 
     if (command != NULL && (*command == '\0' || !table_is_text(ctl->format)))
-        return ctl_usage_error("--run: expected a command, and no --format or --json");
+        ctl_die(CTL_USAGE, "--run: expected a command, and no --format or --json");
     if (command != NULL)
         return lock_hook_run(ctl, command);
     table_begin(&table, &layout, ctl->format);

@@ -25,10 +25,9 @@ static enum ctl_exit phones_run(struct ctl *ctl)
                is_text = table_is_text(ctl->format);
     struct label_column labels;
     struct table table;
-    enum ctl_exit code = label_column_load(ctl, NULL, &labels);
+    enum ctl_exit code;
 
-    if (code != CTL_OK)
-        return code;
+    ctl_must(label_column_load(ctl, NULL, &labels));
     table_begin(&table, label_column_layout(&labels, &layout),
                 is_text ? TABLE_ALIGNED : ctl->format);
     code =

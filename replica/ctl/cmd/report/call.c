@@ -44,23 +44,23 @@ static const struct {
     {CTL_OPT_REASON, "reason", ADDS | CHANGES | UNDOES},
 };
 
-static enum ctl_exit check_usage(const struct ctl *ctl, unsigned action)
+static void check_usage(const struct ctl *ctl, unsigned action)
 {
     const char *const *option = ctl->cmdline->option;
 
     if ((action == ADDS) == (ctl->cmdline->arg_count > 0))
-        return ctl_usage_error("expected either the KEY of a call, or --add");
+        ctl_die(CTL_USAGE, "expected either the KEY of a call, or --add");
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
         if (option[options[i].option] != NULL && (options[i].actions & action) == 0)
-            return ctl_usage_error(action == ADDS     ? "--add excludes --%s"
-                                   : action == UNDOES ? "--undo excludes --%s"
-                                                      : "--%s needs --add",
-                                   ctl_option_rows[options[i].option].name);
+            ctl_die(CTL_USAGE,
+                    action == ADDS     ? "--add excludes --%s"
+                    : action == UNDOES ? "--undo excludes --%s"
+                                       : "--%s needs --add",
+                    ctl_option_rows[options[i].option].name);
     if (action == ADDS &&
         (option[CTL_OPT_OF] == NULL || option[CTL_OPT_ANSWERED] == NULL ||
          option[CTL_OPT_SECONDS] == NULL))
-        return ctl_usage_error("--add needs --of, --answered and --seconds");
-    return CTL_OK;
+        ctl_die(CTL_USAGE, "--add needs --of, --answered and --seconds");
 }
 
 static json_t *request_json(const struct ctl *ctl, unsigned action)
@@ -116,11 +116,8 @@ static void print_call(const json_t *response)
            json_is_object(call) ? json_get_text(call, "corrected", "not corrected")
                                 : "removed",
            json_get_text(response, "status", ""));
-    if (reason != NULL) {
-        fputs("reason: ", stdout);
-        ctl_print_text(reason, strlen(reason));
-        putchar('\n');
-    }
+    if (reason != NULL)
+        ctl_print_line("reason: ", reason);
 }
 
 /* A take-back is forced, because the bill shows the call as paid even if that leaves a debt. The
@@ -181,24 +178,17 @@ static void print_result(const struct ctl *ctl, json_t *response)
 
 /* ---- the command ---- */
 
-static enum ctl_exit add_plan(struct ctl *ctl, json_t *request)
+static void add_plan(struct ctl *ctl, json_t *request)
 {
-    struct history_node node = {.peers = NULL};
-    json_t *prepared;
-    enum ctl_exit code = ctl_phone_submit(ctl, json_incref(request), &prepared);
+    json_auto_t *prepared = ctl_phone_submit(ctl, json_incref(request), NULL);
+    struct history_node node;
 
-    if (code == CTL_OK)
-        code = history_get_node(ctl, &node);
-    if (code == CTL_OK &&
-        json_object_set_new(request, "plan",
+    ctl_must(history_get_node(ctl, &node));
+    if (json_object_set_new(request, "plan",
                             call_change_plan(history_host_of(ctl), &node,
-                                             json_object_get(prepared, "change"))) != 0) {
-        ctl_complain("nothing was changed: the log cannot be read");
-        code = CTL_FAILED;
-    }
+                                             json_object_get(prepared, "change"))) != 0)
+        ctl_die(CTL_FAILED, "nothing was changed: the log cannot be read");
     json_decref(node.peers);
-    json_decref(prepared);
-    return code;
 }
 
 static enum ctl_exit call_run(struct ctl *ctl)
@@ -208,20 +198,14 @@ static enum ctl_exit call_run(struct ctl *ctl)
         option[CTL_OPT_ADD] != NULL                                     ? ADDS
         : option[CTL_OPT_UNDO] != NULL && option[CTL_OPT_WAIVE] == NULL ? UNDOES
                                                                         : CHANGES;
-    enum ctl_exit code = check_usage(ctl, action);
-    json_t *request, *response = NULL;
+    json_auto_t *request = NULL, *response = NULL;
 
-    if (code != CTL_OK)
-        return code;
+    check_usage(ctl, action);
     request = request_json(ctl, action);
-    code = add_plan(ctl, request);
-    if (code == CTL_OK)
-        code = ctl_phone_submit(ctl, json_incref(request), &response);
-    if (code == CTL_OK)
-        print_result(ctl, response);
-    json_decref(response);
-    json_decref(request);
-    return code;
+    add_plan(ctl, request);
+    response = ctl_phone_submit(ctl, json_incref(request), NULL);
+    print_result(ctl, response);
+    return CTL_OK;
 }
 
 const struct ctl_command ctl_call_command = {

@@ -6,16 +6,15 @@
 #include "replica/ctl/cmd/report/report_args.h"
 #include "replica/ctl/cmd/report/report_print.h"
 
-static enum ctl_exit parse_options(const char *const *option, struct report_options *r)
+static void parse_options(const char *const *option, struct report_options *r)
 {
     const char *by = option[CTL_OPT_BY], *kind = option[CTL_OPT_KIND];
 
     if (!report_parse_unit(by != NULL ? by : "day", &r->by))
-        return ctl_usage_error("--by %.64s: expected hour, day or month", by);
+        ctl_die(CTL_USAGE, "--by %.64s: expected hour, day or month", by);
     if (kind != NULL && !ctl_is_one_of(kind, "counter quota limit"))
-        return ctl_usage_error("--kind %s: expected counter, quota or limit", kind);
+        ctl_die(CTL_USAGE, "--kind %s: expected counter, quota or limit", kind);
     r->grouping = option[CTL_OPT_SUM] != NULL ? REPORT_SUM : REPORT_BY_KEY;
-    return CTL_OK;
 }
 
 /* Only a running node is asked for its oldest slot; a stopped one would have to load its
@@ -27,7 +26,7 @@ static uint64_t oldest_slot_ms(void *arg)
     const char *name = ctl->typed->arg[0];
     uint64_t oldest_ms;
     const json_t *slot;
-    json_t *listing;
+    json_auto_t *listing = NULL;
     size_t i;
 
     if (!ctl->node.running ||
@@ -45,26 +44,10 @@ static uint64_t oldest_slot_ms(void *arg)
     {
         oldest_ms = min_u64(oldest_ms, json_get_unsigned(slot, "since_ms"));
     }
-    json_decref(listing);
     return oldest_ms;
 }
 
-static enum ctl_exit compute(struct ctl *ctl, struct report_options *r,
-                             struct report_result *result)
-{
-    struct history_node node;
-    enum ctl_exit code = report_args_parse(ctl, r);
-
-    if (code != CTL_OK)
-        return code;
-    code = history_get_node(ctl, &node);
-    if (code == CTL_OK && report_query_run(r, &node, result) != ERR_OK)
-        code = CTL_FAILED;
-    json_decref(node.peers);
-    return code;
-}
-
-static enum ctl_exit print(const struct ctl *ctl, const struct report *report)
+static void print(const struct ctl *ctl, const struct report *report)
 {
     const char *name = ctl->typed->arg[0];
     const struct report_row *first = report->rows, *last = first;
@@ -72,35 +55,36 @@ static enum ctl_exit print(const struct ctl *ctl, const struct report *report)
     if (first == NULL) {
         ctl_complain("the log has no matching counts or calls for %s", name);
         report_print(report, report->slots != NULL, ctl->format);
-        return CTL_OK;
+        return;
     }
     while (last->hh.next != NULL)
         last = last->hh.next;
     if (last->key.kind == EVENT_LIMIT && first->key.kind != EVENT_LIMIT)
-        return ctl_usage_error("%s is both a %s and a limit: choose one with --kind",
-                               name, event_kind_names[first->key.kind]);
+        ctl_die(CTL_USAGE, "%s is both a %s and a limit: choose one with --kind", name,
+                event_kind_names[first->key.kind]);
     if (first->key.kind != last->key.kind || first->key.period != last->key.period)
         ctl_complain(
             "%s has several periods, which may count the same calls: before you add up rows, select one with --per, --for or --kind",
             name);
     report_print(report, first->key.kind == EVENT_LIMIT, ctl->format);
-    return CTL_OK;
 }
 
 static enum ctl_exit report_run(struct ctl *ctl)
 {
     struct report_options r = {.oldest_slot_ms = oldest_slot_ms};
     struct report_result result = {0};
+    struct history_node node;
     enum ctl_exit code;
 
-    if (!ctl_check_names(ctl->cmdline->arg, 1) ||
-        parse_options(ctl->cmdline->option, &r) != CTL_OK)
-        return CTL_USAGE;
-    code = compute(ctl, &r, &result);
-    if (code == CTL_OK)
-        code = print(ctl, &result.report);
-    if (code == CTL_OK)
-        code = report_args_warn(ctl, &r, &result);
+    ctl_check_names(ctl->cmdline->arg, 1);
+    parse_options(ctl->cmdline->option, &r);
+    report_args_parse(ctl, &r);
+    ctl_must(history_get_node(ctl, &node));
+    if (report_query_run(&r, &node, &result) != ERR_OK)
+        ctl_must(CTL_FAILED);
+    json_decref(node.peers);
+    print(ctl, &result.report);
+    code = report_args_warn(ctl, &r, &result);
     report_result_clear(&result);
     return code;
 }

@@ -8,20 +8,19 @@
 #include "replica/ctl/lib/history/gap_warnings.h"
 #include "replica/ctl/lib/time_codes.h"
 
-static enum ctl_exit parse_period(const char *const *option, uint64_t *period)
+static void parse_period(const char *const *option, uint64_t *period)
 {
     const char *per = option[CTL_OPT_PER], *duration = option[CTL_OPT_FOR];
 
     if (per != NULL && duration != NULL)
-        return ctl_usage_error("--per and --for are mutually exclusive");
+        ctl_die(CTL_USAGE, "--per and --for are mutually exclusive");
     if (per != NULL)
         *period = event_period_per(per);
     if (duration == NULL)
-        return CTL_OK;
+        return;
     *period = event_period_for(duration);
     if (*period == 0)
-        return ctl_usage_error("--for %.64s: expected a duration such as 24h", duration);
-    return CTL_OK;
+        ctl_die(CTL_USAGE, "--for %.64s: expected a duration such as 24h", duration);
 }
 
 /* Without a range, a dated name is the current one, unless that would fill only part of a row. */
@@ -37,22 +36,19 @@ static const char *name_pattern(const struct ctl *ctl, enum calendar_unit by)
                : ctl->cmdline->arg[0];
 }
 
-enum ctl_exit report_args_parse(struct ctl *ctl, struct report_options *r)
+void report_args_parse(struct ctl *ctl, struct report_options *r)
 {
-    enum ctl_exit code = parse_period(ctl->cmdline->option, &r->period);
-
+    parse_period(ctl->cmdline->option, &r->period);
     if (ctl->cmdline->option[CTL_OPT_UTC] != NULL) {
         setenv("TZ", "UTC0", 1); /* calendar_at() uses the local time zone. */
         tzset();
     }
-    if (code == CTL_OK)
-        code = event_options_parse(ctl, &r->selection);
-    if (code != CTL_OK || ctl->cmdline->arg_count == 0)
-        return code;
+    event_options_parse(ctl, &r->selection);
+    if (ctl->cmdline->arg_count == 0)
+        return;
     r->selection.names.name = name_pattern(ctl, r->by);
     r->name_since_ms =
         gap_warnings_name_since_ms(r->selection.names.name, ctl->typed->arg[0]);
-    return CTL_OK;
 }
 
 enum ctl_exit report_args_warn(struct ctl *ctl, const struct report_options *r,

@@ -7,7 +7,6 @@
 #include <pwd.h>
 #include <sodium.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -97,30 +96,28 @@ static bool time_codes_are_valid(const char *pattern)
     return true;
 }
 
-static enum ctl_exit read_words(struct restore *r)
+static void read_words(struct restore *r)
 {
     const struct ctl_cmdline *words = r->ctl->cmdline;
     const char *skip = words->option[CTL_OPT_SKIP],
                *pattern = words->option[CTL_OPT_COUNTER];
-    enum ctl_exit code = ctl_locate_node(r->ctl, &r->where);
 
-    if (code != CTL_OK)
-        return code;
+    ctl_must(ctl_locate_node(r->ctl, &r->where));
     if (!ctl_resolve_path(r->ctl, words->arg[0], r->backup))
-        return CTL_USAGE;
+        ctl_must(CTL_USAGE);
     if (strlen(r->backup) > PATH_MAX - 64 || strlen(r->where.state_dir) > PATH_MAX - 64)
-        return ctl_usage_error("the path is too long");
+        ctl_die(CTL_USAGE, "the path is too long");
     r->skip_said = skip != NULL;
     if (skip != NULL && !read_skip(skip, &r->skip))
-        return ctl_usage_error("--skip %.64s: expected a number from 0 to %d", skip,
-                               INT32_MAX);
+        ctl_die(CTL_USAGE, "--skip %.64s: expected a number from 0 to %d", skip,
+                INT32_MAX);
     if (pattern != NULL && !time_codes_are_valid(pattern))
-        return ctl_usage_error(
-            "--counter %.100s: the time codes are %%Y, %%m, %%d, %%H and %%M", pattern);
+        ctl_die(CTL_USAGE,
+                "--counter %.100s: the time codes are %%Y, %%m, %%d, %%H and %%M",
+                pattern);
     if (skip == NULL && pattern != NULL)
-        return ctl_usage_error(
-            "--counter requires --skip N: it selects the counters to advance");
-    return CTL_OK;
+        ctl_die(CTL_USAGE,
+                "--counter requires --skip N: it selects the counters to advance");
 }
 
 /* ---- is the backup whole? ---- */
@@ -187,7 +184,7 @@ static enum err see_shared(struct restore *r)
     char path[PATH_MAX + 8];
     struct disk *disk;
     struct look look;
-    json_t *candidates;
+    json_auto_t *candidates = NULL;
     enum err err;
 
     snprintf(path, sizeof path, "%s/log", r->backup);
@@ -207,7 +204,6 @@ static enum err see_shared(struct restore *r)
         ctl_complain("nothing was restored: out of memory");
         err = ERR_MEMORY;
     }
-    json_decref(candidates);
     look_close(&look);
     return err;
 }
@@ -687,9 +683,7 @@ static void print_text(const struct restore *r)
     else
         printf("%sOK%s: all checksums, hashes and signatures in the backup are valid\n",
                ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN));
-    fputs("restored     ", stdout);
-    ctl_print_text(r->where.state_dir, strlen(r->where.state_dir));
-    putchar('\n');
+    ctl_print_line("restored     ", r->where.state_dir);
     printf("as of        %s: counts %" JSON_INTEGER_FORMAT
            ", blocks %" JSON_INTEGER_FORMAT "\n",
            when, json_get_number(r->manifest, "counts"),
@@ -714,10 +708,8 @@ static void print_text(const struct restore *r)
 
 static enum ctl_exit run(struct restore *r)
 {
-    enum ctl_exit code = read_words(r);
+    enum ctl_exit code = open_backup(r);
 
-    if (code == CTL_OK)
-        code = open_backup(r);
     if (code == CTL_OK)
         code = choose_key(r);
     if (code == CTL_OK)
@@ -748,6 +740,7 @@ static enum ctl_exit restore_run(struct ctl *ctl)
 
     r.ctl = ctl;
     interrupt_catch();
+    read_words(&r);
     code = run(&r);
     if (code == CTL_OK && ctl->json)
         print_json(&r);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/advice.h"
+#include "replica/ctl/lib/exit.h"
 #include "replica/engine/cluster/own_address.h"
 #include "replica/output/out.h"
 
@@ -30,16 +31,14 @@ static void join_host_port(char *text, size_t size, const char *host, const char
 
 /* ---- the address ---- */
 
-static bool choose_host(const char *address, struct endpoint *at)
+static void choose_host(const char *address, struct endpoint *at)
 {
     char own[ROSTER_ADDRESS_SIZE];
 
-    if (address == NULL && !own_address_choose(own)) {
-        ctl_complain("this machine has no network address: name one with --address");
-        return false;
-    }
+    if (address == NULL && !own_address_choose(own))
+        ctl_die(CTL_FAILED,
+                "this machine has no network address: name one with --address");
     snprintf(at->host, sizeof at->host, "%s", address != NULL ? address : own);
-    return true;
 }
 
 /* Returns the error of binding to the address, or 0. */
@@ -64,13 +63,12 @@ static int try_bind(const char *ip, const char *port)
 
 /* Listens on all addresses, which survives a new DHCP lease, unless the user has named one
  * of this machine's. */
-static bool choose_listener(const char *address, struct endpoint *at)
+static void choose_listener(const char *address, struct endpoint *at)
 {
     const char *ip;
     int error = EADDRINUSE;
 
-    if (!choose_host(address, at))
-        return false;
+    choose_host(address, at);
     ip = strchr(at->host, ':') != NULL ? "::" : "0.0.0.0";
     if (address != NULL && !own_address_is_name(address) &&
         !own_address_is_missing(address))
@@ -82,31 +80,28 @@ static bool choose_listener(const char *address, struct endpoint *at)
     }
     join_host_port(at->listen, sizeof at->listen, ip, at->port);
     if (error != 0)
-        ctl_complain("cannot listen on %s: %s", at->listen, strerror(error));
-    return error == 0;
+        ctl_die(CTL_FAILED, "cannot listen on %s: %s", at->listen, strerror(error));
 }
 
 /* The output is appended to tally.conf, so it cannot change a setting. */
-static bool use_listener(const struct conf *conf, const char *address,
+static void use_listener(const struct conf *conf, const char *address,
                          struct endpoint *at)
 {
     const struct conf_listen *listen = &conf->api.listen;
     char ip[INET6_ADDRSTRLEN] = "";
 
-    if (conf->api.cert[0] == '\0' || (address == NULL && conf_is_loopback(listen))) {
-        ctl_complain(
-            "%s:%u: the API already listens on %s%s: delete that line and run this "
-            "command again, or omit --lan to generate only a token",
-            conf->path, listen->line, listen->text,
-            conf->api.cert[0] == '\0' ? " without TLS" : "");
-        return false;
-    }
+    if (conf->api.cert[0] == '\0' || (address == NULL && conf_is_loopback(listen)))
+        ctl_die(CTL_FAILED,
+                "%s:%u: the API already listens on %s%s: delete that line and run this "
+                "command again, or omit --lan to generate only a token",
+                conf->path, listen->line, listen->text,
+                conf->api.cert[0] == '\0' ? " without TLS" : "");
     (void)getnameinfo((const struct sockaddr *)&listen->addr, listen->len, ip, sizeof ip,
                       at->port, sizeof at->port, NI_NUMERICHOST | NI_NUMERICSERV);
     if (address == NULL && ip[0] != '\0' && strcmp(ip, "0.0.0.0") != 0 &&
         strcmp(ip, "::") != 0)
         address = ip;
-    return choose_host(address, at);
+    choose_host(address, at);
 }
 
 /* ---- the certificate ---- */
@@ -130,7 +125,7 @@ static bool is_missing(const char *path)
     return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
-static bool provide_certificate(const struct conf *conf, const char *host,
+static void provide_certificate(const struct conf *conf, const char *host,
                                 struct lan_setup *setup)
 {
     const int directory_len = (int)(strrchr(conf->path, '/') - conf->path);
@@ -145,33 +140,28 @@ static bool provide_certificate(const struct conf *conf, const char *host,
         snprintf(key, sizeof key, "%.*s/" KEY_NAME, directory_len, conf->path);
     }
     setup->created = is_missing(setup->cert);
-    if (setup->created != is_missing(key)) {
-        ctl_complain(
-            "%s exists, but %s does not: restore the missing file, or delete the "
-            "other to get a new certificate",
-            setup->created ? key : setup->cert, setup->created ? setup->cert : key);
-        return false;
-    }
-    if (conf_find_user(conf, &error) != ERR_OK) {
-        ctl_complain("%s", error.text);
-        return false;
-    }
+    if (setup->created != is_missing(key))
+        ctl_die(CTL_FAILED,
+                "%s exists, but %s does not: restore the missing file, or delete the "
+                "other to get a new certificate",
+                setup->created ? key : setup->cert, setup->created ? setup->cert : key);
+    if (conf_find_user(conf, &error) != ERR_OK)
+        ctl_die(CTL_FAILED, "%s", error.text);
     if (setup->created && !self_signed_create(setup->cert, key, host, key_owner(conf))) {
         if (advice_in_container())
             ctl_complain(
                 "run this command in a container that may write to /etc/tally: podman run --rm --user root -v /etc/tally:/etc/tally tally tallyctl token NAME --lan --address HOST");
-        return false;
+        ctl_must(CTL_FAILED);
     }
-    if (conf_is_closed_to(conf->user, key, O_RDONLY)) {
-        ctl_complain("the user %s cannot read %s: fix the permissions of the file or its "
-                     "parent directories",
-                     conf->user, key);
-        return false;
-    }
-    return self_signed_inspect(setup->cert, host, setup->fingerprint);
+    if (conf_is_closed_to(conf->user, key, O_RDONLY))
+        ctl_die(CTL_FAILED,
+                "the user %s cannot read %s: fix the permissions of the file or its "
+                "parent directories",
+                conf->user, key);
+    self_signed_inspect(setup->cert, host, setup->fingerprint);
 }
 
-bool lan_prepare(const struct conf *conf, const char *address, struct lan_setup *setup)
+void lan_prepare(const struct conf *conf, const char *address, struct lan_setup *setup)
 {
     /* The new line `listen` replaces fallback-listen. */
     const bool listens =
@@ -180,9 +170,11 @@ bool lan_prepare(const struct conf *conf, const char *address, struct lan_setup 
     char authority[sizeof setup->url - sizeof "https://"];
 
     *setup = (struct lan_setup){0};
-    if (!(listens ? use_listener(conf, address, &at) : choose_listener(address, &at)) ||
-        !provide_certificate(conf, at.host, setup))
-        return false;
+    if (listens)
+        use_listener(conf, address, &at);
+    else
+        choose_listener(address, &at);
+    provide_certificate(conf, at.host, setup);
     join_host_port(authority, sizeof authority, at.host, at.port);
     snprintf(setup->url, sizeof setup->url, "https://%s/", authority);
     /* Relative paths start at the directory of tally.conf, and need no quoting. */
@@ -191,5 +183,4 @@ bool lan_prepare(const struct conf *conf, const char *address, struct lan_setup 
                  at.listen,
                  conf->api.cert[0] == '\0' ? "cert = " CERT_NAME "\nkey = " KEY_NAME "\n"
                                            : "");
-    return true;
 }

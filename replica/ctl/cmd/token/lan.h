@@ -16,8 +16,7 @@ struct lan_setup {
 };
 
 /* Fills in *setup, and creates a certificate and its key unless they exist. `address` is
- * the host that users will type, or NULL for this machine's main address. On failure, prints
- * an error and returns false. */
-bool lan_prepare(const struct conf *conf, const char *address, struct lan_setup *setup);
+ * the host that users will type, or NULL for this machine's main address. Exits after an error. */
+void lan_prepare(const struct conf *conf, const char *address, struct lan_setup *setup);
 
 #endif

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "common/conf/value.h"
+#include "replica/ctl/lib/exit.h"
 #include "replica/engine/cluster/own_address.h"
 #include "replica/engine/membership/tls_certificate.h"
 #include "replica/output/out.h"
@@ -143,25 +144,21 @@ static void warn_if_invalid(X509 *cert, const char *path, const char *host)
             path, host);
 }
 
-bool self_signed_inspect(const char *cert_path, const char *host,
+void self_signed_inspect(const char *cert_path, const char *host,
                          char fingerprint[SELF_SIGNED_FINGERPRINT_SIZE])
 {
     FILE *file = fopen(cert_path, "re");
     X509 *cert = file != NULL ? PEM_read_X509(file, NULL, NULL, NULL) : NULL;
     unsigned char digest[EVP_MAX_MD_SIZE];
     unsigned len = 0;
-    const bool found = cert != NULL && X509_digest(cert, EVP_sha256(), digest, &len) == 1;
 
-    if (found)
-        warn_if_invalid(cert, cert_path, host);
-    else
-        ctl_complain("cannot read %s: %s", cert_path,
-                     file == NULL ? strerror(errno) : "expected a PEM certificate");
+    if (cert == NULL || X509_digest(cert, EVP_sha256(), digest, &len) != 1)
+        ctl_die(CTL_FAILED, "cannot read %s: %s", cert_path,
+                file == NULL ? strerror(errno) : "expected a PEM certificate");
+    warn_if_invalid(cert, cert_path, host);
     for (size_t i = 0; i < len; i++)
         snprintf(fingerprint + 3 * i, SELF_SIGNED_FINGERPRINT_SIZE - 3 * i, "%02X%s",
                  digest[i], i + 1 < len ? ":" : "");
     X509_free(cert);
-    if (file != NULL)
-        fclose(file);
-    return found;
+    fclose(file);
 }

@@ -14,8 +14,8 @@ bool self_signed_create(const char *cert_path, const char *key_path, const char 
                         uid_t owner);
 
 /* Writes the SHA-256 fingerprint of a file's first certificate, as "AB:CD:...". Warns if
- * the certificate has expired or is not valid for `host`. */
-bool self_signed_inspect(const char *cert_path, const char *host,
+ * the certificate has expired or is not valid for `host`, and exits if it cannot be read. */
+void self_signed_inspect(const char *cert_path, const char *host,
                          char fingerprint[SELF_SIGNED_FINGERPRINT_SIZE]);
 
 #endif

@@ -25,7 +25,6 @@ struct top_series {
     float value[TOP_HISTORY];
     unsigned next, count;
 };
-void top_series_add(struct top_series *series, double value);
 /* age 0: the newest. NAN where there is none. */
 double top_series_at(const struct top_series *series, unsigned age);
 /* Of the newest `count`, those known; 0 where none is. */

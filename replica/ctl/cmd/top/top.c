@@ -397,17 +397,15 @@ static enum ctl_exit top_run(struct ctl *ctl)
     static struct top t; /* all zero; large */
 
     if (ctl->json || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
-        return ctl_usage_error(
-            "top needs a terminal. In scripts, use tallyctl --json status, tallyctl "
-            "--json watch, or /metrics");
-    if (!ctl->node.running) {
-        ctl_complain("the node is not running: tallyctl status can read its files");
-        return CTL_UNREACHABLE;
-    }
+        ctl_die(CTL_USAGE,
+                "top needs a terminal. In scripts, use tallyctl --json status, tallyctl "
+                "--json watch, or /metrics");
+    if (!ctl->node.running)
+        ctl_die(CTL_UNREACHABLE,
+                "the node is not running: tallyctl status can read its files");
     t.ctl = ctl;
     t.live = (struct live){.node = &ctl->node, .wait_ms = WAIT_MS};
-    if (changes_open(&t.changes, ctl) != CTL_OK)
-        return CTL_FAILED;
+    changes_open(&t.changes, ctl);
     t.view.utf8 = shows_blocks();
     t.due_ms = clock_mono_ms();
     t.stale = true;

@@ -253,27 +253,19 @@ static enum ctl_exit verify_once(struct ctl *ctl, bool quiet, struct verify_resu
     return code;
 }
 
-static bool ignore_block(void *arg, const struct history_block *block)
-{
-    (void)arg;
-    (void)block;
-    return true;
-}
-
 /* Looks up the names of the nodes that wrote the two log blocks that issued the same
  * number. The log and its checkpoint record which node wrote each chain of blocks. */
-static enum ctl_exit resolve_node_names(struct ctl *ctl, struct verify_result *v)
+static void resolve_node_names(struct ctl *ctl, struct verify_result *v)
 {
     const struct history_options options = {.host = history_host_of(ctl)};
     struct history_range range;
     struct history *history;
-    enum ctl_exit code;
 
     if (history_open(&options, &history) != ERR_OK)
-        return CTL_FAILED;
-    code = history_get_range(ctl, &range);
-    if (code == CTL_OK && history_read(history, &range, ignore_block, NULL) != ERR_OK)
-        code = CTL_FAILED;
+        ctl_must(CTL_FAILED);
+    ctl_must(history_get_range(ctl, &range));
+    if (history_read(history, &range, history_skip_block, NULL) != ERR_OK)
+        ctl_must(CTL_FAILED);
     for (size_t i = 0; i < 2; i++) {
         const struct stream *stream =
             history_find_stream(history, &v->duplicates.blocks[i].stream);
@@ -283,7 +275,6 @@ static enum ctl_exit resolve_node_names(struct ctl *ctl, struct verify_result *v
                  stream != NULL ? stream->name : "?");
     }
     history_close(history);
-    return code;
 }
 
 static void check_roster(const struct ctl *ctl, struct verify_result *v)
@@ -304,18 +295,13 @@ static enum ctl_exit verify_run(struct ctl *ctl)
     enum { TRIES = 3 };
     static struct verify_result v = {.err = ERR_NOT_FOUND};
     uint64_t start_us = clock_mono_us();
-    enum ctl_exit code = CTL_OK;
 
-    for (int i = 0; i < TRIES && v.err == ERR_NOT_FOUND && code == CTL_OK; i++)
-        code = verify_once(ctl, i > 0, &v);
-    if (code == CTL_OK && v.duplicates.found)
-        code = resolve_node_names(ctl, &v);
-    if (code != CTL_OK)
-        return code;
-    if (v.err != ERR_OK && v.err != ERR_CORRUPT) {
-        ctl_complain("the log cannot be read: %s", err_name(v.err));
-        return CTL_FAILED;
-    }
+    for (int i = 0; i < TRIES && v.err == ERR_NOT_FOUND; i++)
+        ctl_must(verify_once(ctl, i > 0, &v));
+    if (v.duplicates.found)
+        resolve_node_names(ctl, &v);
+    if (v.err != ERR_OK && v.err != ERR_CORRUPT)
+        ctl_die(CTL_FAILED, "the log cannot be read: %s", err_name(v.err));
     if (passed(&v))
         check_roster(ctl, &v);
     if (ctl->json)

@@ -1,7 +1,6 @@
 #include "replica/ctl/cmd/watch/notes.h"
 
-/* Make uthash survive a failed allocation: the entry is then not added, and its hh.tbl is
- * NULL. */
+/* uthash then sets hh.tbl to NULL if it cannot add an entry. */
 #define HASH_NONFATAL_OOM 1
 
 #include <errno.h>
@@ -13,6 +12,7 @@
 #include <uthash.h>
 
 #include "common/base/clock.h"
+#include "common/base/oom.h"
 #include "common/text/time_text.h"
 #include "replica/ctl/lib/client/live.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
@@ -51,7 +51,6 @@ struct watch {
     struct live live;
     struct watched_note *notes;
     unsigned poll_count;
-    bool alloc_ok;
 };
 
 /* ---- polling ---- */
@@ -65,19 +64,13 @@ static void remove_note(struct watch *w, struct watched_note *entry)
     free(entry);
 }
 
-static bool set_text(char **text, const char *to)
+static void set_text(char **text, const char *to)
 {
-    char *copy = strdup(to);
-
-    if (copy == NULL)
-        return false;
     free(*text);
-    *text = copy;
-    return true;
+    *text = oom_checked(strdup(to));
 }
 
-/* Returns the entry for the key `of`, creating it if necessary, or NULL if out of
- * memory. */
+/* Returns the entry for the key `of`, creating it if necessary. */
 static struct watched_note *find_or_add_note(struct watch *w, const char *of)
 {
     struct watched_note *entry;
@@ -85,28 +78,20 @@ static struct watched_note *find_or_add_note(struct watch *w, const char *of)
     HASH_FIND_STR(w->notes, of, entry);
     if (entry != NULL)
         return entry;
-    entry = calloc(1, sizeof *entry);
-    if (entry != NULL && set_text(&entry->of, of) && set_text(&entry->value, "")) {
-        HASH_ADD_KEYPTR(hh, w->notes, entry->of, strlen(entry->of), entry);
-        if (entry->hh.tbl != NULL)
-            return entry;
-    }
-    if (entry != NULL) {
-        free(entry->of);
-        free(entry->value);
-    }
-    free(entry);
-    return NULL;
+    entry = oom_checked(calloc(1, sizeof *entry));
+    set_text(&entry->of, of);
+    set_text(&entry->value, "");
+    HASH_ADD_KEYPTR(hh, w->notes, entry->of, strlen(entry->of), entry);
+    oom_check(entry->hh.tbl != NULL);
+    return entry;
 }
 
 static void update_note(struct watch *w, const json_t *note)
 {
     struct watched_note *entry = find_or_add_note(w, json_get_text(note, "of", ""));
 
-    w->alloc_ok = w->alloc_ok && entry != NULL &&
-                  set_text(&entry->value, json_get_text(note, "value", ""));
-    if (entry != NULL)
-        entry->last_poll = w->poll_count;
+    set_text(&entry->value, json_get_text(note, "value", ""));
+    entry->last_poll = w->poll_count;
 }
 
 /* Fetches all watched notes, and clears the value of those that have disappeared. Returns
@@ -131,7 +116,7 @@ static bool poll_notes(struct watch *w)
     HASH_ITER(hh, w->notes, entry, next)
     {
         if (entry->last_poll != w->poll_count)
-            w->alloc_ok = w->alloc_ok && set_text(&entry->value, "");
+            set_text(&entry->value, "");
     }
     return true;
 }
@@ -153,19 +138,14 @@ static void print_change(const struct watch *w, const struct watched_note *entry
     printf("%s %s ", when, w->name);
     for (int at = ctl_print_key(entry->of); at < 20; at++)
         putchar(' ');
-    putchar(' ');
-    ctl_print_text(entry->value, strlen(entry->value));
-    putchar('\n');
+    ctl_print_line(" ", entry->value);
 }
 
 /* Runs the user's command for a changed note. If it fails, schedules a retry and returns
  * false. */
 static bool run_command(const struct watch *w, struct watched_note *entry)
 {
-    char shell[] = "/bin/sh", option[] = "-c",
-         error[EXEC_ERROR_SIZE] = "cannot be run: out of memory";
-    char *command = strdup(w->command);
-    char *const argv[] = {shell, option, command, NULL};
+    char error[EXEC_ERROR_SIZE];
     const unsigned next_backoff_ms =
         entry->backoff_ms == 0 ? RETRY_FIRST_MS : 2 * entry->backoff_ms;
     bool ok;
@@ -173,8 +153,7 @@ static bool run_command(const struct watch *w, struct watched_note *entry)
     setenv("TALLY_NOTE", w->name, 1);
     setenv("TALLY_OF", entry->of, 1);
     setenv("TALLY_VALUE", entry->value, 1);
-    ok = command != NULL && exec_command(argv, w->ctl->cwd, STDOUT_FILENO, error);
-    free(command);
+    ok = exec_shell_command(w->command, w->ctl->cwd, error);
     entry->backoff_ms = ok                               ? 0
                         : next_backoff_ms < RETRY_MAX_MS ? next_backoff_ms
                                                          : RETRY_MAX_MS;
@@ -194,7 +173,7 @@ static void report_change(struct watch *w, struct watched_note *entry)
     } else if (entry->reported != NULL || entry->value[0] != '\0') {
         print_change(w, entry);
     }
-    w->alloc_ok = w->alloc_ok && set_text(&entry->reported, entry->value);
+    set_text(&entry->reported, entry->value);
 }
 
 static void report_changes(struct watch *w)
@@ -219,9 +198,8 @@ static void report_changes(struct watch *w)
  * milliseconds. */
 static unsigned poll_and_report(struct watch *w)
 {
-    json_t *status = w->live.lost ? live_status(&w->live) : NULL;
-
-    json_decref(status);
+    if (w->live.lost)
+        json_decref(live_status(&w->live));
     if (!w->live.lost && poll_notes(w)) {
         report_changes(w);
         errno = 0;
@@ -239,24 +217,20 @@ enum ctl_exit watch_notes(struct ctl *ctl, const char *name, const char *command
     struct watch w = {.ctl = ctl,
                       .name = name,
                       .command = command,
-                      .live = {.node = &ctl->node, .wait_ms = TIMEOUT_MS},
-                      .alloc_ok = true};
+                      .live = {.node = &ctl->node, .wait_ms = TIMEOUT_MS}};
     struct pollfd out = {.fd = STDOUT_FILENO};
 
     interrupt_catch();
     /* Always track the note whose key is empty, so that the user's command runs at
      * startup even if that note does not exist. The command may have stale state to
      * reset, such as a phone's lamp that is still on. */
-    w.alloc_ok = find_or_add_note(&w, "") != NULL;
-    /* Besides an interrupt or a lack of memory, the loop ends when standard output is
-     * closed. */
-    while (w.alloc_ok && !interrupt_seen() && !ctl_out_broken())
+    (void)find_or_add_note(&w, "");
+    /* Besides an interrupt, the loop ends when standard output is closed. */
+    while (!interrupt_seen() && !ctl_out_broken())
         if (poll(&out, 1, (int)poll_and_report(&w)) > 0 &&
             (out.revents & (POLLERR | POLLNVAL)) != 0)
             break;
-    if (!w.alloc_ok)
-        ctl_complain("out of memory");
     while (w.notes != NULL)
         remove_note(&w, w.notes);
-    return w.alloc_ok ? CTL_OK : CTL_FAILED;
+    return CTL_OK;
 }

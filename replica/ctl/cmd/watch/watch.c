@@ -85,8 +85,7 @@ static void print_event(struct watch *w, const struct event *event)
     time_text_plain(now, when);
     printf("%s %s%-9s%s ", when, plain ? "" : ctl_color(colors[event->weight]),
            words[event->weight], plain ? "" : ctl_color(CTL_PLAIN));
-    ctl_print_text(event->what, strlen(event->what));
-    putchar('\n');
+    ctl_print_line("", event->what);
 }
 
 static void take_event(void *arg, const struct event *event)
@@ -212,7 +211,7 @@ static enum ctl_exit see_changes(struct watch *w, const json_t *status)
 
 static enum ctl_exit turn(struct watch *w, bool events)
 {
-    json_t *status = live_status(&w->live);
+    json_auto_t *status = live_status(&w->live);
     enum ctl_exit code = CTL_OK;
 
     live_report_outage(&w->live);
@@ -222,38 +221,27 @@ static enum ctl_exit turn(struct watch *w, bool events)
         see_events(w, status);
     else
         code = see_changes(w, status);
-    json_decref(status);
     flush_lines();
     return code;
 }
 
 /* As the node is at the start. */
-static enum ctl_exit begin(struct watch *w, const char *from)
+static void begin(struct watch *w, const char *from)
 {
-    json_t *status;
-    enum ctl_exit code;
+    ctl_require_running(w->ctl, "cannot watch for changes");
+    json_auto_t *status = ctl_must_request(w->ctl, ctl_plain_request("status"));
 
-    if (!w->ctl->node.running) {
-        ctl_complain("cannot watch for changes: the node is not running");
-        return CTL_UNREACHABLE;
-    }
-    code = ctl_request(w->ctl, ctl_plain_request("status"), &status);
-    if (code != CTL_OK)
-        return code;
     if (from == NULL)
         changes_skip(&w->changes, status);
     live_note_process(&w->live, status);
     w->told_any = history_position(w->changes.history, &w->told);
-    json_decref(status);
-    return CTL_OK;
 }
 
 static enum ctl_exit run(struct watch *w, bool events, const char *from)
 {
-    enum ctl_exit code = begin(w, from);
+    enum ctl_exit code = CTL_OK;
 
-    if (code != CTL_OK)
-        return code;
+    begin(w, from);
     while (code == CTL_OK && !ended(w)) {
         code = turn(w, events);
         if (code == CTL_OK && !ended(w))
@@ -270,18 +258,18 @@ static enum ctl_exit watch_notes_run(struct ctl *ctl)
     const char *name = words->option[CTL_OPT_NOTES], *refused;
 
     if (name == NULL)
-        return ctl_usage_error(
-            "--run requires --notes NOTE; for a counter, use tallyctl when");
+        ctl_die(CTL_USAGE,
+                "--run requires --notes NOTE; for a counter, use tallyctl when");
     if (name == ctl_value_omitted)
-        return ctl_usage_error("--notes needs a value: NOTE");
+        ctl_die(CTL_USAGE, "--notes needs a value: NOTE");
     refused = note_check_stored_name(name, strlen(name));
     if (refused != NULL)
-        return ctl_usage_error("--notes %.80s: %s", name, refused);
+        ctl_die(CTL_USAGE, "--notes %.80s: %s", name, refused);
     if (words->arg_count > 0 || words->option[CTL_OPT_EVENTS] != NULL ||
         words->option[CTL_OPT_FROM] != NULL || words->option[CTL_OPT_LIMIT] != NULL)
-        return ctl_usage_error(
-            "--notes can be combined only with --run, whose COMMAND must be one "
-            "argument: quote it");
+        ctl_die(CTL_USAGE,
+                "--notes can be combined only with --run, whose COMMAND must be one "
+                "argument: quote it");
     return watch_notes(ctl, name, words->option[CTL_OPT_RUN]);
 }
 
@@ -298,17 +286,15 @@ static enum ctl_exit watch_run(struct ctl *ctl)
     if (ctl->cmdline->option[CTL_OPT_NOTES] != NULL ||
         ctl->cmdline->option[CTL_OPT_RUN] != NULL)
         return watch_notes_run(ctl);
-    if (!ctl_parse_limit(ctl, &w.limit))
-        return CTL_USAGE;
+    w.limit = ctl_parse_limit(ctl);
     if (events && (from != NULL || ctl->cmdline->arg_count > 0))
-        return ctl_usage_error(
-            "--events cannot be combined with --from or a PATTERN: node events are "
-            "not stored in the log");
+        ctl_die(CTL_USAGE,
+                "--events cannot be combined with --from or a PATTERN: node events are "
+                "not stored in the log");
     if (from != NULL && !history_position_parse(from, &w.told))
-        return ctl_usage_error(
-            "--from %.64s: expected a position printed by watch or log", from);
-    if (changes_open(&w.changes, ctl) != CTL_OK)
-        return CTL_FAILED;
+        ctl_die(CTL_USAGE, "--from %.64s: expected a position printed by watch or log",
+                from);
+    changes_open(&w.changes, ctl);
     if (from != NULL)
         history_resume(w.changes.history, w.told, false);
     interrupt_catch();

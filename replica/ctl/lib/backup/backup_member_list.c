@@ -96,8 +96,6 @@ const char *backup_check_roster(const char *dir, const json_t *manifest)
     /* Backups of earlier releases have no hash. */
     const json_t *expected = json_object_get(manifest, "nodes_hash");
     struct roster roster;
-    json_t *actual;
-    bool matches;
     const enum err err = backup_read_roster(dir, &roster, NULL);
 
     if (err == ERR_NOT_FOUND)
@@ -112,19 +110,17 @@ const char *backup_check_roster(const char *dir, const json_t *manifest)
         return "is damaged";
     if (expected == NULL)
         return NULL;
-    actual = backup_roster_hash(dir);
-    matches = json_equal(actual, expected);
-    json_decref(actual);
-    return matches ? NULL : "has changed since the backup was made";
+    json_auto_t *actual = backup_roster_hash(dir);
+
+    return json_equal(actual, expected) ? NULL : "has changed since the backup was made";
 }
 
 const char *backup_check_current_dir(bool is_backup, const char **file)
 {
-    json_t *manifest = NULL;
+    json_auto_t *manifest = NULL;
     const bool readable = !is_backup || manifest_read(".", &manifest) == ERR_OK;
     const char *problem = readable ? backup_check_roster(".", manifest) : "is damaged";
 
     *file = readable ? ROSTER_FILE : "FORMAT";
-    json_decref(manifest);
     return problem;
 }

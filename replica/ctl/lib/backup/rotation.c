@@ -45,7 +45,7 @@ static int has_rotated_name(const struct dirent *entry)
 static void read_entry(const struct rotation *r, struct entry *entry)
 {
     char path[ENTRY_PATH_SIZE];
-    json_t *manifest = NULL;
+    json_auto_t *manifest = NULL;
     const json_t *history;
     struct stat st;
 
@@ -60,7 +60,6 @@ static void read_entry(const struct rotation *r, struct entry *entry)
     entry->history_start_ms = json_get_unsigned(history, "start_ms");
     entry->is_truncated = json_get_true(history, "truncated");
     entry->has_omitted_history = backup_policy_has_omitted_history(manifest, r->manifest);
-    json_decref(manifest);
 }
 
 static int latest_first(const void *a, const void *b)

@@ -44,7 +44,7 @@ static void print_warning(const struct warning *warning)
 static enum err request_name(struct ctl *ctl, const char *name, unsigned timeout_ms,
                              struct command_name *found)
 {
-    json_t *response;
+    json_auto_t *response = NULL;
     const enum err err = ctl_node_try_request(
         &ctl->node, json_pack("{s:s, s:s}", "do", "kinds", "name", name), timeout_ms,
         &response);
@@ -55,7 +55,6 @@ static enum err request_name(struct ctl *ctl, const char *name, unsigned timeout
     found->kinds = (int)json_get_number(response, "kinds");
     found->periods = (unsigned)json_get_number(response, "periods");
     found->means = (unsigned)json_get_number(response, "means");
-    json_decref(response);
     return ERR_OK;
 }
 
@@ -74,15 +73,14 @@ int command_name_kinds(struct ctl *ctl, const char *name)
     return try_name(ctl, name).kinds;
 }
 
-enum ctl_exit command_name_lookup(struct ctl *ctl, const char *name,
-                                  struct command_name *found)
+struct command_name command_name_lookup(struct ctl *ctl, const char *name)
 {
-    const enum err err = request_name(ctl, name, CTL_TIMEOUT_MS, found);
+    struct command_name found;
+    const enum err err = request_name(ctl, name, CTL_TIMEOUT_MS, &found);
 
-    if (err == ERR_OK || err == ERR_REFUSED)
-        return CTL_OK;
-    ctl_complain("nothing was changed: the node does not respond");
-    return CTL_UNREACHABLE;
+    if (err != ERR_OK && err != ERR_REFUSED)
+        ctl_die(CTL_UNREACHABLE, "nothing was changed: the node does not respond");
+    return found;
 }
 
 /* Returns the enum name_period that --for or --per gives, or 0. */
@@ -223,10 +221,7 @@ static void check_values(const struct ctl_cmdline *cmdline,
 /* With -d, only the node knows its calling code. */
 static unsigned country_of(const struct ctl *ctl)
 {
-    const json_t *settings = json_object_get(ctl->node.status, "settings");
-
-    return ctl->country != 0 ? ctl->country
-                             : (unsigned)json_get_number(settings, "country");
+    return ctl->country != 0 ? ctl->country : ctl_status_country(ctl->node.status);
 }
 
 /* A prefix without + or a national prefix is international, so 39* for the French short numbers

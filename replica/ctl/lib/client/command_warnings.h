@@ -18,8 +18,7 @@ struct command_name {
     unsigned means; /* NAME_COUNTER, NAME_QUOTA or 0 */
 };
 /* Looks up a name at a running node, for a command whose effect depends on it.
- * Errors: CTL_UNREACHABLE; the cause has been printed */
-enum ctl_exit command_name_lookup(struct ctl *ctl, const char *name,
-                                  struct command_name *found);
+ * Exits if the node does not respond. */
+struct command_name command_name_lookup(struct ctl *ctl, const char *name);
 
 #endif

@@ -1,12 +1,12 @@
 #include "replica/ctl/lib/client/component_verb_request.h"
 
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/request/key.h"
 #include "common/text/utf8.h"
+#include "replica/ctl/lib/operation.h"
 #include "replica/engine/block/component.h"
 
 /* How long the node may wait before it responds with status UNKNOWN. Shorter than
@@ -21,10 +21,9 @@ static struct voter_text text_of(const char *text)
 
 /* The node validates requests too, but its error messages cannot name command-line
  * options such as --of. */
-enum ctl_exit ctl_component_parse_options(const struct ctl *ctl,
-                                          const struct verb_spec *verb, const char *name,
-                                          struct verb_args *given,
-                                          struct msg_request *request)
+void ctl_component_parse_options(const struct ctl *ctl, const struct verb_spec *verb,
+                                 const char *name, struct verb_args *given,
+                                 struct msg_request *request)
 {
     char error[VERB_ERROR_SIZE];
 
@@ -33,30 +32,26 @@ enum ctl_exit ctl_component_parse_options(const struct ctl *ctl,
         if (verb_accepts(verb, VERB_IN_CTL, o))
             given->option[o] =
                 text_of(ctl_cmdline_option(ctl->cmdline, verb_options[o].name));
-    return verb_parse_request(verb, VERB_IN_CTL, given, request, error)
-               ? CTL_OK
-               : ctl_usage_error("%s", error);
+    if (!verb_parse_request(verb, VERB_IN_CTL, given, request, error))
+        ctl_die(CTL_USAGE, "%s", error);
 }
 
-enum ctl_exit ctl_component_parse(const struct ctl *ctl, const char *verb,
-                                  const char *arg, struct ctl_component_request *parsed)
+void ctl_component_parse(const struct ctl *ctl, const char *verb, const char *arg,
+                         struct ctl_component_request *parsed)
 {
     const struct verb_spec *row = component_verb_by_name(verb);
     const char *equals = row->has_value ? strchr(arg, '=') : NULL;
     const int len = (int)(equals != NULL ? (size_t)(equals - arg) : strlen(arg));
     struct msg_request request;
 
-    if (row->writes && !ctl->node.running) {
-        ctl_complain("cannot write: the node is not running");
-        return CTL_UNREACHABLE;
-    }
+    if (row->writes)
+        ctl_require_running(ctl, "cannot write");
     if (row->has_value && equals == NULL)
-        return ctl_usage_error("%.80s: expected NAME=VALUE, such as %s", arg,
-                               row->example);
+        ctl_die(CTL_USAGE, "%.80s: expected NAME=VALUE, such as %s", arg, row->example);
     *parsed = (struct ctl_component_request){
         .given.value = text_of(equals != NULL ? equals + 1 : NULL)};
     snprintf(parsed->name, sizeof parsed->name, "%.*s", len, arg);
-    return ctl_component_parse_options(ctl, row, parsed->name, &parsed->given, &request);
+    ctl_component_parse_options(ctl, row, parsed->name, &parsed->given, &request);
 }
 
 bool ctl_explain_unknown_country(const struct ctl *ctl)
@@ -108,30 +103,12 @@ json_t *ctl_component_to_json(const struct verb_spec *verb, const struct verb_ar
                                           : o == VERB_OPTION_OF ? ctl_key_to_json(text)
                                                                 : json_string(text));
     }
-    if (failed == 0)
-        return request;
-    json_decref(request);
-    return NULL;
-}
-
-enum ctl_exit ctl_component_reject_encoding(const struct verb_args *given)
-{
-    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+    for (enum verb_option o = 0; failed != 0 && o < VERB_OPTIONS; o++)
         if (given->option[o].at != NULL && !utf8_valid(given->option[o].at))
-            return ctl_usage_error("--%s: expected text in UTF-8", verb_options[o].name);
-    return ctl_usage_error("expected a value in UTF-8");
-}
-
-/* The request is resent if the state process restarts. Without an id, a conditional write
- * would then fail on the value that it had stored itself. */
-static void add_random_id(json_t *request)
-{
-    uint8_t bytes[ID_BYTES];
-    char hex[2 * sizeof bytes + 1];
-
-    randombytes_buf(bytes, sizeof bytes);
-    sodium_bin2hex(hex, sizeof hex, bytes, sizeof bytes);
-    json_object_set_new(request, "id", json_string(hex));
+            ctl_die(CTL_USAGE, "--%s: expected text in UTF-8", verb_options[o].name);
+    if (failed != 0)
+        ctl_die(CTL_USAGE, "expected a value in UTF-8");
+    return request;
 }
 
 enum ctl_exit ctl_component_submit(struct ctl *ctl, const char *verb,
@@ -139,10 +116,11 @@ enum ctl_exit ctl_component_submit(struct ctl *ctl, const char *verb,
                                    json_t **response)
 {
     json_t *request = ctl_component_to_json(component_verb_by_name(verb), &parsed->given);
+    char id[ID_HEX + 1];
 
-    *response = NULL;
-    if (request != NULL && parsed->given.option[VERB_OPTION_IF].at != NULL)
-        add_random_id(request);
-    return request != NULL ? ctl_request(ctl, request, response)
-                           : ctl_component_reject_encoding(&parsed->given);
+    /* The request is resent if the state process restarts. Without an id, a conditional write
+     * would then fail on the value that it had stored itself. */
+    if (parsed->given.option[VERB_OPTION_IF].at != NULL)
+        json_object_set_new(request, "id", json_string(ctl_random_id(id)));
+    return ctl_request(ctl, request, response);
 }

@@ -9,21 +9,17 @@ enum { TIMEOUT_MS = 3000 };
 
 json_t *locked_phones_fetch(struct ctl_node *node)
 {
-    json_t *locks = node->running ? json_array() : NULL, *page = NULL;
+    json_auto_t *locks = node->running ? json_array() : NULL, *page = NULL;
 
     while (locks != NULL && (page == NULL || json_get_true(page, "more"))) {
         json_t *request = listing_request("locks", NULL, page);
 
         json_decref(page);
-        page = NULL;
         if (ctl_node_try_request(node, request, TIMEOUT_MS, &page) != ERR_OK ||
-            json_array_extend(locks, json_object_get(page, "locks")) != 0) {
-            json_decref(locks);
-            locks = NULL;
-        }
+            json_array_extend(locks, json_object_get(page, "locks")) != 0)
+            return NULL;
     }
-    json_decref(page);
-    return locks;
+    return json_incref(locks);
 }
 
 bool locked_phones_is_alert(const json_t *lock)

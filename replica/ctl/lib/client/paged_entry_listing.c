@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/oom.h"
 #include "common/text/name.h"
 
 json_t *listing_request(const char *component, const char *name, const json_t *previous)
@@ -20,7 +21,7 @@ static enum ctl_exit read_pages(struct ctl *ctl, json_t *request, const char *pa
 
     while (code == CTL_OK && more) {
         const json_t *item;
-        json_t *page;
+        json_auto_t *page = NULL;
         size_t i;
 
         code = ctl_request(ctl, json_incref(request), &page);
@@ -30,15 +31,17 @@ static enum ctl_exit read_pages(struct ctl *ctl, json_t *request, const char *pa
             more = more && (!ctl_name_matches(pattern, item) || fn(arg, item));
         }
         more = more && json_get_true(page, "more");
-        if (more &&
-            json_object_set(request, "after", json_object_get(page, "last")) != 0) {
-            ctl_complain("out of memory");
-            code = CTL_FAILED;
-        }
-        json_decref(page);
+        oom_check(!more ||
+                  json_object_set(request, "after", json_object_get(page, "last")) == 0);
     }
     json_decref(request);
     return code;
+}
+
+bool listing_append(void *array, const json_t *item)
+{
+    oom_check(json_array_append(array, (json_t *)item) == 0);
+    return true;
 }
 
 enum ctl_exit listing_each(struct ctl *ctl, const char *component, const char *name,

@@ -7,6 +7,8 @@
 
 /* Called for each entry. Returns false to stop the listing. */
 typedef bool listing_fn(void *arg, const json_t *item);
+/* A listing_fn that collects the entries in a JSON array. */
+bool listing_append(void *array, const json_t *item);
 
 /* Builds the request for the page after `previous`, or for the first page if that is
  * NULL. Only entries called `name` are listed, or all if it is NULL. */

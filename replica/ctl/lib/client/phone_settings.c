@@ -1,5 +1,6 @@
 #include "replica/ctl/lib/client/phone_settings.h"
 
+#include "common/base/oom.h"
 #include "common/rules/phone_setting.h"
 #include "common/rules/stay_note.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
@@ -7,7 +8,6 @@
 struct collector {
     json_t *items;
     const struct allowance_spec *allowance; /* the one that is being listed */
-    bool out_of_memory;
 };
 
 static struct msg_text value_of(const json_t *note)
@@ -18,11 +18,10 @@ static struct msg_text value_of(const json_t *note)
 /* Takes over `item`. */
 static bool add_item(struct collector *c, const json_t *note, json_t *item)
 {
-    c->out_of_memory |=
-        json_array_append_new(c->items, item) != 0 ||
-        json_object_set_new(item, "phone", json_string(json_get_text(note, "of", ""))) !=
-            0;
-    return !c->out_of_memory;
+    oom_check(json_array_append_new(c->items, item) == 0 &&
+              json_object_set_new(item, "phone",
+                                  json_string(json_get_text(note, "of", ""))) == 0);
+    return true;
 }
 
 static bool add_lock(void *arg, const json_t *note)
@@ -57,22 +56,17 @@ static bool add_stay(void *arg, const json_t *note)
 static bool collect(struct ctl *ctl, enum phone_note note, listing_fn *add,
                     struct collector *c)
 {
-    return listing_each(ctl, "notes", phone_note_names[note], add, c) == CTL_OK &&
-           !c->out_of_memory;
+    return listing_each(ctl, "notes", phone_note_names[note], add, c) == CTL_OK;
 }
 
 json_t *ctl_list_phone_settings(struct ctl *ctl)
 {
-    struct collector c = {.items = json_array()};
+    json_auto_t *items = json_array();
+    struct collector c = {.items = items};
     bool ok = collect(ctl, PHONE_NOTE_LOCK, add_lock, &c);
 
     for (c.allowance = allowance_specs; ok && c.allowance < allowance_specs + ALLOWANCES;
          c.allowance++)
         ok = collect(ctl, c.allowance->note, add_allowance, &c);
-    if (ok && collect(ctl, PHONE_NOTE_STAY, add_stay, &c) && c.items != NULL)
-        return c.items;
-    if (c.out_of_memory || c.items == NULL)
-        ctl_complain("out of memory");
-    json_decref(c.items);
-    return NULL;
+    return ok && collect(ctl, PHONE_NOTE_STAY, add_stay, &c) ? json_incref(items) : NULL;
 }

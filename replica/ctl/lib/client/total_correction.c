@@ -1,30 +1,29 @@
 #include "replica/ctl/lib/client/total_correction.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/request/refusal.h"
 #include "replica/ctl/lib/client/batch.h"
 
-enum ctl_exit correction_parse_id(const char *text, struct msg_request *request)
+void correction_parse_id(const char *text, struct msg_request *request)
 {
     enum { COPY_ERROR_DIGITS = 4 };
     const size_t len = text != NULL ? strlen(text) : 0;
 
     if (text == NULL)
-        return CTL_OK;
+        return;
     if (len == 0)
-        return ctl_usage_error("--id: expected text, such as a ticket number");
+        ctl_die(CTL_USAGE, "--id: expected text, such as a ticket number");
     correction_set_key(request, CORRECTION_TALLYCTL, text);
     /* Taking a miscopied ID for a new key would apply the correction twice. */
     if (strspn(text, "0123456789abcdefABCDEF") == len &&
         abs((int)len - ID_HEX) <= COPY_ERROR_DIGITS &&
         (len != ID_HEX || id_is_zero(&request->id)))
-        return ctl_usage_error(
+        ctl_die(
+            CTL_USAGE,
             "--id %s looks like a miscopied ID: expected the %d hexadecimal digits that were printed",
             text, ID_HEX);
-    return CTL_OK;
 }
 
 void correction_skip_final_wait(struct msg_request *request)
@@ -55,21 +54,6 @@ const char *correction_strerror(const struct msg_request *request,
     return refusal_format(&wording, request, response, text);
 }
 
-void correction_print_failure(const struct msg_request *request,
-                              const struct msg_response *response)
-{
-    const char *error = correction_strerror(request, response);
-    char id[ID_HEX + 1];
-
-    id_format(&request->id, id);
-    if (response->status == STATUS_UNKNOWN)
-        ctl_complain(
-            "%s. Run the same command again with --id %s: it counts at most once", error,
-            id);
-    else
-        ctl_complain("%s", error);
-}
-
 enum ctl_exit correction_read_totals(struct ctl *ctl, json_t *names, json_t **response)
 {
     const enum ctl_exit code = ctl_request(
@@ -78,7 +62,6 @@ enum ctl_exit correction_read_totals(struct ctl *ctl, json_t *names, json_t **re
 
     if (code != CTL_OK || !json_get_true(*response, "catching_up"))
         return code;
-    json_decref(*response);
     ctl_complain("%s, so its totals may be too low: try later, or on another node",
                  refusal_unavailable_text(REFUSAL_NOT_READY));
     return CTL_UNREACHABLE;
@@ -86,13 +69,12 @@ enum ctl_exit correction_read_totals(struct ctl *ctl, json_t *names, json_t **re
 
 enum ctl_exit correction_read_total(struct ctl *ctl, const char *name, int64_t *total)
 {
-    json_t *response;
+    json_auto_t *response = NULL;
     enum ctl_exit code = correction_read_totals(ctl, json_pack("[s]", name), &response);
 
     if (code != CTL_OK)
         return code;
     *total = json_get_number(json_array_get(json_object_get(response, "counters"), 0),
                              "total");
-    json_decref(response);
     return CTL_OK;
 }

@@ -7,8 +7,8 @@
 #include "replica/ctl/lib/ctl.h"
 
 /* Gives the request the value of --id. If `text` is NULL, the request keeps its random id.
- * Errors: CTL_USAGE, after a message */
-enum ctl_exit correction_parse_id(const char *text, struct msg_request *request);
+ * Exits if the text is invalid. */
+void correction_parse_id(const char *text, struct msg_request *request);
 
 /* Makes the node respond as soon as the change to the counter is durable. By default, a
  * node that uses etcd waits up to one second for etcd to confirm the new value (a FINAL
@@ -25,12 +25,9 @@ enum ctl_exit correction_submit(const struct msg_request *request,
 /* Returns the error message for a failed correction, valid until the next call. */
 const char *correction_strerror(const struct msg_request *request,
                                 const struct msg_response *response);
-/* Prints that message, and how to retry if the outcome is unknown. */
-void correction_print_failure(const struct msg_request *request,
-                              const struct msg_response *response);
 
 /* Reads the counters from which corrections will be computed. Consumes the array `names`.
- * The caller frees *response.
+ * The caller frees *response in any case.
  * Errors: as ctl_request(), and CTL_UNREACHABLE if the node is catching up */
 enum ctl_exit correction_read_totals(struct ctl *ctl, json_t *names, json_t **response);
 /* Reads a counter's total, which is 0 if the counter does not exist. If the node is not

@@ -8,16 +8,6 @@
 
 enum { TIMEOUT_MS = 1000 };
 
-/* Sends `request` and returns the "counters" array of the response, or NULL on failure.
- * The caller frees *response. */
-static const json_t *request_counters(struct ctl_node *node, json_t *request,
-                                      json_t **response)
-{
-    if (ctl_node_try_request(node, request, TIMEOUT_MS, response) != ERR_OK)
-        *response = NULL;
-    return json_object_get(*response, "counters");
-}
-
 static bool is_among(const char *name, char *const *names, int count)
 {
     for (int i = 0; i < count; i++)
@@ -31,18 +21,19 @@ static bool is_among(const char *name, char *const *names, int count)
 static void find_suggestion(struct ctl_node *node, const char *name,
                             char *const *excluded, int count, struct unknown_name *result)
 {
-    json_t *response;
-    const json_t *list = request_counters(node, json_pack("{s:s}", "do", "counters"),
-                                          &response),
-                 *counter;
+    json_auto_t *response = NULL;
     struct nearest near = nearest_to(name);
+    const json_t *counter;
     size_t i;
 
-    json_array_foreach(list, i, counter)
+    (void)ctl_node_try_request(node, ctl_plain_request("counters"), TIMEOUT_MS,
+                               &response);
+    json_array_foreach(json_object_get(response, "counters"), i, counter)
         nearest_try(&near, json_get_text(counter, "name", ""));
-    if (near.best != NULL && !is_among(near.best, excluded, count))
-        snprintf(result->suggestion, sizeof result->suggestion, "%s", near.best);
-    json_decref(response);
+    if (near.best == NULL || is_among(near.best, excluded, count))
+        return;
+    snprintf(result->suggestion, sizeof result->suggestion, "%s", near.best);
+    snprintf(result->hint, sizeof result->hint, ": did you mean %s?", result->suggestion);
 }
 
 struct unknown_name unknown_name_check(struct ctl_node *node, const char *name)
@@ -54,13 +45,14 @@ struct unknown_name unknown_name_check_excluding(struct ctl_node *node, const ch
                                                  char *const *excluded, int count)
 {
     struct unknown_name result = {.is_new = false};
-    json_t *response;
-    const json_t *list = request_counters(
-        node, json_pack("{s:s, s:[s], s:b}", "do", "counters", "names", name, "all", 1),
-        &response);
+    json_auto_t *response = NULL;
+    const json_t *list;
 
+    (void)ctl_node_try_request(
+        node, json_pack("{s:s, s:[s], s:b}", "do", "counters", "names", name, "all", 1),
+        TIMEOUT_MS, &response);
+    list = json_object_get(response, "counters");
     result.is_new = json_is_array(list) && json_array_size(list) == 0;
-    json_decref(response);
     if (result.is_new)
         find_suggestion(node, name, excluded, count, &result);
     return result;

@@ -12,6 +12,7 @@ struct unknown_name {
     bool is_new;
     /* an existing counter with a similar name; "" if there is none */
     char suggestion[NAME_MAX_BYTES + 1];
+    char hint[NAME_MAX_BYTES + 32]; /* ": did you mean SUGGESTION?", or "" */
 };
 
 /* Checks whether a running node has a counter called `name`. A retired counter (one

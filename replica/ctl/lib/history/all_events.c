@@ -67,12 +67,12 @@ static void print(void *arg, const struct event *event)
     table_add_new(&p->table, event_json(event));
 }
 
-static enum ctl_exit end(void *arg, enum ctl_exit code)
+static void end(void *arg, bool has_failed)
 {
     struct printer *p = arg;
 
+    (void)has_failed;
     table_end(&p->table);
-    return code;
 }
 
 bool all_events_requested(const struct ctl *ctl)
@@ -89,12 +89,12 @@ enum ctl_exit all_events_run(struct ctl *ctl, enum table_format format)
     struct printer p = {.format = format};
 
     if (option[CTL_OPT_COUNTER] != NULL || option[CTL_OPT_NOTES] != NULL)
-        return ctl_usage_error(
-            "with --all, use --kind and --name instead of --counter or --notes");
+        ctl_die(CTL_USAGE,
+                "with --all, use --kind and --name instead of --counter or --notes");
     if (option[CTL_OPT_BY] != NULL)
-        return ctl_usage_error("--by cannot be combined with --all: use tallyctl report");
+        ctl_die(CTL_USAGE, "--by cannot be combined with --all: use tallyctl report");
     if (option[CTL_OPT_FROM] != NULL)
-        return ctl_usage_error("--from cannot be combined with --all: use --since");
+        ctl_die(CTL_USAGE, "--from cannot be combined with --all: use --since");
     return event_list_run(
         ctl, &(struct event_list){.begin = begin, .print = print, .end = end, .arg = &p});
 }

@@ -1,29 +1,20 @@
 #include "replica/ctl/lib/history/bill_charges.h"
 
-#include <errno.h>
 #include <inttypes.h>
 
+#include "common/base/oom.h"
 #include "common/text/quantity.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 
-static bool add_note(void *notes, const json_t *note)
-{
-    if (json_array_append(notes, (json_t *)note) != 0)
-        ctl_out_fail(ENOMEM);
-    return true;
-}
-
 enum ctl_exit bill_charges_read_prices(struct ctl *ctl, struct prices *prices)
 {
-    json_t *notes = json_array();
-    enum ctl_exit code = listing_each(ctl, "notes", PRICES_LIST, add_note, notes);
+    json_auto_t *notes = json_array();
+    const enum ctl_exit code =
+        listing_each(ctl, "notes", PRICES_LIST, listing_append, notes);
 
     *prices = (struct prices){0};
-    if (code == CTL_OK && !prices_load(notes, prices)) {
-        ctl_complain("out of memory");
-        code = CTL_FAILED;
-    }
-    json_decref(notes);
+    if (code == CTL_OK)
+        oom_check(prices_load(notes, prices));
     return code;
 }
 
@@ -41,23 +32,17 @@ bool bill_charges_are_wanted(const struct ctl *ctl, enum bill_charges_output out
                : ctl->format == TABLE_ALIGNED || ctl->format == TABLE_EXCEL;
 }
 
-enum ctl_exit bill_charges_load(struct ctl *ctl, enum bill_charges_output output,
-                                struct prices *prices, const struct prices **shown)
+const struct prices *bill_charges_load(struct ctl *ctl, enum bill_charges_output output,
+                                       struct prices *prices)
 {
-    enum ctl_exit code;
-
     *prices = (struct prices){0};
-    *shown = NULL;
-    if (!bill_charges_are_wanted(ctl, output))
-        return CTL_OK;
-    code = bill_charges_read_prices(ctl, prices);
-    if (code == CTL_OK && (is_requested(ctl) || prices_are_set(prices)))
-        *shown = prices;
-    if (code == CTL_OK || is_requested(ctl))
-        return code;
-    ctl_complain("warning: any charges are omitted, because the list " PRICES_LIST
-                 " cannot be read");
-    return CTL_OK;
+    if (is_requested(ctl))
+        ctl_must(bill_charges_read_prices(ctl, prices));
+    else if (bill_charges_are_wanted(ctl, output) &&
+             bill_charges_read_prices(ctl, prices) != CTL_OK)
+        ctl_complain("warning: any charges are omitted, because the list " PRICES_LIST
+                     " cannot be read");
+    return is_requested(ctl) || prices_are_set(prices) ? prices : NULL;
 }
 
 struct table_layout bill_charges_layout(const struct table_layout *layout, bool is_priced)

@@ -13,10 +13,10 @@ enum bill_charges_output { CHARGES_IN_TABLE, CHARGES_IN_SUMMARY };
 /* Returns true if that output has charges once a price is set. Without --prices, a table has them only
  * on a terminal or for a spreadsheet, because scripts parse the other formats. */
 bool bill_charges_are_wanted(const struct ctl *ctl, enum bill_charges_output output);
-/* Reads the prices if the output has charges, and then points *shown to them. Otherwise *shown is NULL.
- * Without --prices, a failure is only a warning. Call prices_clear() in any case. */
-enum ctl_exit bill_charges_load(struct ctl *ctl, enum bill_charges_output output,
-                                struct prices *prices, const struct prices **shown);
+/* Reads and returns the prices if the output has charges, and otherwise returns NULL. With --prices,
+ * it exits after a failure, which is otherwise only a warning. Call prices_clear() in any case. */
+const struct prices *bill_charges_load(struct ctl *ctl, enum bill_charges_output output,
+                                       struct prices *prices);
 
 /* Returns a copy of the layout, with the columns of a charge at its end if `is_priced`. */
 struct table_layout bill_charges_layout(const struct table_layout *layout,

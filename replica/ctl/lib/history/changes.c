@@ -15,12 +15,13 @@ void changes_clear(struct changes *changes)
     }
 }
 
-enum ctl_exit changes_open(struct changes *changes, struct ctl *ctl)
+void changes_open(struct changes *changes, struct ctl *ctl)
 {
     const struct history_options options = {.host = history_host_of(ctl),
                                             .without_checkpoint = true};
 
-    return history_open(&options, &changes->history) == ERR_OK ? CTL_OK : CTL_FAILED;
+    if (history_open(&options, &changes->history) != ERR_OK)
+        ctl_must(CTL_FAILED);
 }
 
 void changes_close(struct changes *changes)

@@ -29,8 +29,8 @@ struct changes {
     bool more;            /* reading paused, and there is more to read */
 };
 
-/* Opens the log. Prints any error. */
-enum ctl_exit changes_open(struct changes *changes, struct ctl *ctl);
+/* Opens the log. Exits after an error. */
+void changes_open(struct changes *changes, struct ctl *ctl);
 void changes_close(struct changes *changes);
 
 /* Stand at the log's end, as the node's status tells it: what is there already is not meant. */

@@ -35,7 +35,8 @@ bool count_record_changes_total(const struct event *event)
            !is_denial(event);
 }
 
-const char *count_record_op(const struct event *event)
+/* Returns "retire", "show" or "repeat", or NULL for a count or a correction. */
+static const char *count_record_op(const struct event *event)
 {
     if (event->reverses)
         return "repeat";

@@ -12,8 +12,6 @@ struct count_number {
 };
 struct count_number count_record_number(const struct event *event);
 
-/* Returns "retire", "show" or "repeat", or NULL for a count or a correction. */
-const char *count_record_op(const struct event *event);
 /* Returns false for a retirement, its reversal, and the denial of a count that has lost a race. */
 bool count_record_changes_total(const struct event *event);
 void count_record_print_header(void);

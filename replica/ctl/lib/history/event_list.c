@@ -113,29 +113,25 @@ static enum ctl_exit print_events(struct listing *l)
         print_warnings(l->ctl, &l->query);
     if (code == CTL_OK && l->follows)
         code = follow(l);
-    code = list->end(list->arg, code);
+    list->end(list->arg, code != CTL_OK);
     return code == CTL_OK && event_query_lacks_blocks(&l->query) ? CTL_INCOMPLETE : code;
 }
 
 /* ---- options ---- */
 
-static enum ctl_exit parse_options(struct listing *l)
+static void parse_options(struct listing *l)
 {
     struct event_query *q = &l->query;
     struct event_selection selection = {0};
-    const enum ctl_exit code = ctl_parse_limit(l->ctl, &l->limit)
-                                   ? event_options_parse(l->ctl, &selection)
-                                   : CTL_USAGE;
 
-    if (code != CTL_OK)
-        return code;
+    l->limit = ctl_parse_limit(l->ctl);
+    event_options_parse(l->ctl, &selection);
     event_query_select(q, selection);
     if (l->limit != UINT64_MAX && l->limit > LIMIT_MAX && l->list->kinds != 0)
-        return ctl_usage_error("--limit: expected at most %d", LIMIT_MAX);
+        ctl_die(CTL_USAGE, "--limit: expected at most %d", LIMIT_MAX);
     if (l->follows && q->options.filter.has_until)
-        return ctl_usage_error(
-            "--follow and %s are mutually exclusive",
-            l->ctl->cmdline->option[CTL_OPT_MONTH] != NULL ? "--month" : "--until");
+        ctl_die(CTL_USAGE, "--follow and %s are mutually exclusive",
+                l->ctl->cmdline->option[CTL_OPT_MONTH] != NULL ? "--month" : "--until");
     /* Fetched blocks have no position of their own, and --limit counts back from the log's end. */
     q->options.use_fetched = !l->follows && l->limit == UINT64_MAX &&
                              l->ctl->cmdline->option[CTL_OPT_FROM] == NULL;
@@ -146,7 +142,6 @@ static enum ctl_exit parse_options(struct listing *l)
     q->names.hides_reserved = q->kinds == 1U << EVENT_NOTE;
     if (l->list->kinds == 1U << EVENT_COUNTER)
         q->options.subject = "counts";
-    return CTL_OK;
 }
 
 enum ctl_exit event_list_run(struct ctl *ctl, const struct event_list *list)
@@ -157,18 +152,16 @@ enum ctl_exit event_list_run(struct ctl *ctl, const struct event_list *list)
                         .follows = ctl->cmdline->option[CTL_OPT_FOLLOW] != NULL,
                         .query = {.fn = print_event, .arg = &l}};
     struct wal_mark position;
-    enum ctl_exit code = parse_options(&l);
+    enum ctl_exit code;
 
-    if (code != CTL_OK)
-        return code;
+    parse_options(&l);
     if (from != NULL && !history_position_parse(from, &position))
-        return ctl_usage_error("--from %.64s: expected a position printed by --follow",
-                               from);
-    code = event_query_open(&l.query) == ERR_OK ? CTL_OK : CTL_FAILED;
-    if (code == CTL_OK && from != NULL)
+        ctl_die(CTL_USAGE, "--from %.64s: expected a position printed by --follow", from);
+    if (event_query_open(&l.query) != ERR_OK)
+        ctl_must(CTL_FAILED);
+    if (from != NULL)
         history_resume(l.query.history, position, false);
-    if (code == CTL_OK)
-        code = print_events(&l);
+    code = print_events(&l);
     event_query_close(&l.query);
     return code;
 }

@@ -11,7 +11,7 @@ struct event_list {
     /* `begin` is called once the log is open, and `end` afterwards, even if reading fails. */
     void (*begin)(void *arg);
     void (*print)(void *arg, const struct event *event);
-    enum ctl_exit (*end)(void *arg, enum ctl_exit code);
+    void (*end)(void *arg, bool has_failed);
     void *arg;
 };
 

@@ -21,45 +21,43 @@ bool event_options_have_range(const struct ctl *ctl)
            option[CTL_OPT_MONTH] != NULL;
 }
 
-static bool parse_time(const struct ctl *ctl, enum ctl_option option, bool *given,
-                       uint64_t *ms)
+/* Returns true if the option is given. */
+static bool parse_time(const struct ctl *ctl, enum ctl_option option, uint64_t *ms)
 {
     const char *text = ctl->cmdline->option[option], *error;
 
-    *given = text != NULL;
     if (text == NULL)
-        return true;
+        return false;
     error = datetime_parse(text, ctl->cmdline->option[CTL_OPT_UTC] != NULL,
                            clock_wall_ms(), ms);
     if (error != NULL)
-        ctl_usage_error("--%s %.64s: %s, or 10m for ten minutes ago",
-                        ctl_option_rows[option].name, text, error);
-    return error == NULL;
+        ctl_die(CTL_USAGE, "--%s %.64s: %s, or 10m for ten minutes ago",
+                ctl_option_rows[option].name, text, error);
+    return true;
 }
 
-static enum ctl_exit parse_month(const char *const *option, struct history_filter *f)
+static void parse_month(const char *const *option, struct history_filter *f)
 {
     if (option[CTL_OPT_SINCE] != NULL || option[CTL_OPT_UNTIL] != NULL)
-        return ctl_usage_error("--month cannot be combined with --since or --until");
+        ctl_die(CTL_USAGE, "--month cannot be combined with --since or --until");
     if (!datetime_parse_month(option[CTL_OPT_MONTH], option[CTL_OPT_UTC] != NULL,
                               clock_wall_ms(), &f->since_ms, &f->until_ms))
-        return ctl_usage_error(
-            "--month %.64s: expected a month such as 2026-11, or last or this",
-            option[CTL_OPT_MONTH]);
+        ctl_die(CTL_USAGE,
+                "--month %.64s: expected a month such as 2026-11, or last or this",
+                option[CTL_OPT_MONTH]);
     f->has_since = f->has_until = true;
-    return CTL_OK;
 }
 
-enum ctl_exit event_options_parse_range(const struct ctl *ctl, struct history_filter *f)
+void event_options_parse_range(const struct ctl *ctl, struct history_filter *f)
 {
-    if (ctl->cmdline->option[CTL_OPT_MONTH] != NULL)
-        return parse_month(ctl->cmdline->option, f);
-    if (!parse_time(ctl, CTL_OPT_SINCE, &f->has_since, &f->since_ms) ||
-        !parse_time(ctl, CTL_OPT_UNTIL, &f->has_until, &f->until_ms))
-        return CTL_USAGE;
+    if (ctl->cmdline->option[CTL_OPT_MONTH] != NULL) {
+        parse_month(ctl->cmdline->option, f);
+        return;
+    }
+    f->has_since = parse_time(ctl, CTL_OPT_SINCE, &f->since_ms);
+    f->has_until = parse_time(ctl, CTL_OPT_UNTIL, &f->until_ms);
     if (f->has_since && f->has_until && f->since_ms > f->until_ms)
         ctl_complain("--since is later than --until, so the time range is empty");
-    return CTL_OK;
 }
 
 /* ---- the name ---- */
@@ -85,7 +83,6 @@ void event_options_check_name(struct ctl *ctl, const char *name, unsigned event_
 {
     const char *all_dates;
     struct unknown_name lookup;
-    bool has_suggestion;
     int kinds;
 
     if (typed == NULL)
@@ -97,28 +94,26 @@ void event_options_check_name(struct ctl *ctl, const char *name, unsigned event_
     if (kinds != 0)
         return;
     lookup = unknown_name_check(&ctl->node, name);
-    has_suggestion = lookup.suggestion[0] != '\0';
     /* Today's name does not exist before the first call of the day. */
     all_dates = time_codes_pattern(typed);
     if (all_dates != NULL &&
-        (!has_suggestion || fnmatch(all_dates, lookup.suggestion, 0) == 0))
+        (*lookup.suggestion == '\0' || fnmatch(all_dates, lookup.suggestion, 0) == 0))
         return;
-    ctl_complain("this node has no %s named %s%s%s%s",
+    ctl_complain("this node has no %s named %s%s",
                  event_kinds == 1U << EVENT_NOTE ? "note" : "counter, quota or limit",
-                 name, has_suggestion ? ": did you mean " : "", lookup.suggestion,
-                 has_suggestion ? "?" : "");
+                 name, lookup.hint);
 }
 
 /* ---- all options ---- */
 
-enum ctl_exit event_options_parse(struct ctl *ctl, struct event_selection *q)
+void event_options_parse(struct ctl *ctl, struct event_selection *q)
 {
     const char *const *option = ctl->cmdline->option;
     const char *all_dates = event_options_have_range(ctl)
                                 ? time_codes_pattern(event_options_typed_name(ctl))
                                 : NULL;
-    const enum ctl_exit code = event_options_parse_range(ctl, &q->options.filter);
 
+    event_options_parse_range(ctl, &q->options.filter);
     q->options.host = history_host_of(ctl);
     q->options.use_archive = true;
     q->options.subject = "changes";
@@ -127,7 +122,6 @@ enum ctl_exit event_options_parse(struct ctl *ctl, struct event_selection *q)
     q->names.name = all_dates != NULL ? all_dates : name_of(ctl->cmdline);
     if (option[CTL_OPT_KIND] != NULL)
         q->kinds = event_kind_bit(option[CTL_OPT_KIND]);
-    return code == CTL_OK && option[CTL_OPT_OF] != NULL
-               ? note_filter_parse_key(ctl, &q->names.keys)
-               : code;
+    if (option[CTL_OPT_OF] != NULL)
+        note_filter_parse_key(ctl, &q->names.keys);
 }

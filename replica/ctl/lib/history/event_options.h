@@ -5,10 +5,10 @@
 #include "replica/history/reader/event_query.h"
 
 /* Sets a zero-initialized selection from --since, --until, --month,
- * --node, --tag, --kind, --of, and one of --counter, --notes and --name. Prints any error. */
-enum ctl_exit event_options_parse(struct ctl *ctl, struct event_selection *q);
+ * --node, --tag, --kind, --of, and one of --counter, --notes and --name. Exits after an error. */
+void event_options_parse(struct ctl *ctl, struct event_selection *q);
 /* Sets only the times of a filter, in the same way. */
-enum ctl_exit event_options_parse_range(const struct ctl *ctl, struct history_filter *f);
+void event_options_parse_range(const struct ctl *ctl, struct history_filter *f);
 /* Returns true if the command line limits the time. */
 bool event_options_have_range(const struct ctl *ctl);
 /* Returns the name or pattern of --counter, --notes or --name as it was typed, or NULL. */

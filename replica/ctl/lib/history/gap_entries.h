@@ -23,12 +23,12 @@ struct gap_entries {
 };
 
 /* `log` is what the reader has found, or a zero-initialized one to list only what the files record.
- * Call gap_entries_clear() in any case. Returns false after printing an error. */
-bool gap_entries_find(const struct history_extent *log, const char *node_name,
+ * The caller must call gap_entries_clear(). */
+void gap_entries_find(const struct history_extent *log, const char *node_name,
                       struct gap_entries *entries);
 /* As above, but finds only what a dismissal of this id ends: one entry, or none. That may be the lines
  * that had the id before more arrived. */
-bool gap_entries_find_id(const struct history_extent *log, const char *node_name,
+void gap_entries_find_id(const struct history_extent *log, const char *node_name,
                          const char *id, struct gap_entries *entries);
 /* Removes the entries that only concern expired history. That includes blocks from before
  * keep_since_ms, which the node's peers have expired. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/oom.h"
 #include "common/text/time_text.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/ctl/lib/time_codes.h"
@@ -96,8 +97,7 @@ void gap_warnings_for_listing(struct ctl *ctl, const struct event_query *q,
         return;
     if (history_get_node(ctl, &node) != CTL_OK)
         return;
-    if (completeness_check(&query, &result) != ERR_OK)
-        ctl_complain("out of memory");
+    oom_check(completeness_check(&query, &result) == ERR_OK);
     print(&result, filter->has_since);
     completeness_clear(&result);
     json_decref(node.peers);

@@ -1,6 +1,5 @@
 #include "replica/ctl/lib/history/history.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -26,14 +25,13 @@ static void print_problem(void *arg, enum history_problem problem, const char *m
 static void find_archive(void *arg, char dir[PATH_MAX])
 {
     struct ctl *ctl = arg;
-    json_t *status = NULL;
+    json_auto_t *status = NULL;
 
     snprintf(dir, PATH_MAX, "%s", ctl->archive);
     if (!ctl->node.running || ctl_status(ctl, &status) != CTL_OK)
         return;
     snprintf(dir, PATH_MAX, "%s",
              json_get_text(json_object_get(status, "archive"), "folder", ""));
-    json_decref(status);
 }
 
 static bool find_key(void *arg, struct public_key *key)
@@ -47,13 +45,6 @@ static bool find_key(void *arg, struct public_key *key)
     return known;
 }
 
-static bool append_note(void *notes, const json_t *note)
-{
-    if (json_array_append(notes, (json_t *)note) != 0)
-        ctl_out_fail(ENOMEM);
-    return true;
-}
-
 static json_t *corrections_request(uint64_t since_ms, uint64_t until_ms)
 {
     return json_pack("{s:s, s:I, s:o*}", "do", "corrected-calls", "since",
@@ -65,20 +56,18 @@ static json_t *corrections_request(uint64_t since_ms, uint64_t until_ms)
 static json_t *find_corrections(void *arg, uint64_t since_ms, uint64_t until_ms)
 {
     struct ctl *ctl = arg;
-    json_t *notes = json_array(), *status = NULL;
+    json_auto_t *notes = json_array(), *status = NULL;
     enum ctl_exit code = ctl->node.running ? ctl_status(ctl, &status) : CTL_OK;
 
     if (code == CTL_OK)
         code = strcmp(json_get_text(status, "version", ""), "0.12.0") == 0
                    ? listing_each(ctl, "notes", phone_note_names[PHONE_NOTE_CALL],
-                                  append_note, notes)
+                                  listing_append, notes)
                    : listing_each_of(ctl, corrections_request(since_ms, until_ms),
-                                     append_note, notes);
-    json_decref(status);
+                                     listing_append, notes);
     if (code == CTL_OK)
-        return notes;
+        return json_incref(notes);
     ctl_complain("any corrections of calls are missing, because they cannot be read");
-    json_decref(notes);
     return NULL;
 }
 
@@ -100,7 +89,7 @@ struct history_options history_whole_log(struct ctl *ctl, unsigned muted)
         .subject = "counts"};
 }
 
-static bool skip_block(void *arg, const struct history_block *block)
+bool history_skip_block(void *arg, const struct history_block *block)
 {
     (void)arg, (void)block;
     return true;
@@ -118,8 +107,9 @@ enum ctl_exit history_scan(struct ctl *ctl, size_t max_segments, struct history 
         return code != CTL_OK ? code : CTL_FAILED;
     history_rewind(*history, (struct history_span){.until_ms = UINT64_MAX,
                                                    .max_segments = max_segments});
-    return history_read(*history, &range, skip_block, NULL) == ERR_OK ? CTL_OK
-                                                                      : CTL_FAILED;
+    return history_read(*history, &range, history_skip_block, NULL) == ERR_OK
+               ? CTL_OK
+               : CTL_FAILED;
 }
 
 /* The range comes with the list of peers, so that it has all that they are known to have sent.
@@ -128,45 +118,39 @@ static enum ctl_exit request_range(struct ctl *ctl, struct history_range *range,
                                    json_t **peers)
 {
     enum ctl_exit code = ctl_request(ctl, ctl_plain_request("peers"), peers);
-    json_t *status = NULL;
+    json_auto_t *status = NULL;
 
     /* A node of 0.12.0 has the range only in its status. */
     if (code == CTL_OK && json_object_get(*peers, "log") == NULL)
         code = ctl_request(ctl, ctl_plain_request("status"), &status);
     if (code == CTL_OK)
         *range = history_range_of(status != NULL ? status : *peers);
-    json_decref(status);
     return code;
 }
 
 enum ctl_exit history_get_range(struct ctl *ctl, struct history_range *range)
 {
-    json_t *peers = NULL;
-    enum ctl_exit code;
+    json_auto_t *peers = NULL;
 
     *range = (struct history_range){.limit = UINT64_MAX};
-    code = ctl->node.running ? request_range(ctl, range, &peers) : CTL_OK;
-    json_decref(peers);
-    return code;
+    return ctl->node.running ? request_range(ctl, range, &peers) : CTL_OK;
 }
 
 /* Returns 0 if the manifest cannot be read. The earliest manifests have only the time of the backup. */
 static uint64_t read_backup_end_ms(void)
 {
-    json_t *manifest;
-    uint64_t end_ms = 0;
+    json_auto_t *manifest = NULL;
 
-    if (manifest_read(".", &manifest) == ERR_OK)
-        end_ms = json_get_unsigned(
-            manifest,
-            json_object_get(manifest, "synced_ms") != NULL ? "synced_ms" : "made_ms");
-    json_decref(manifest);
-    return end_ms;
+    if (manifest_read(".", &manifest) != ERR_OK)
+        return 0;
+    return json_get_unsigned(manifest, json_object_get(manifest, "synced_ms") != NULL
+                                           ? "synced_ms"
+                                           : "made_ms");
 }
 
 enum ctl_exit history_get_node(struct ctl *ctl, struct history_node *node)
 {
-    json_t *peers = NULL, *status = NULL;
+    json_auto_t *peers = NULL, *status = NULL;
     enum ctl_exit code;
 
     *node = (struct history_node){.now_ms = clock_wall_ms()};
@@ -182,8 +166,6 @@ enum ctl_exit history_get_node(struct ctl *ctl, struct history_node *node)
         node->catching_up = json_get_true(status, "catching_up");
         node->fetching = backfill_is_arriving(history_fetch_state(status));
     }
-    json_decref(peers);
-    json_decref(status);
     return code;
 }
 

@@ -8,6 +8,8 @@
 struct history_host history_host_of(struct ctl *ctl);
 /* Returns the options that read all history without the corrections of calls, and print no problem that is `muted`. */
 struct history_options history_whole_log(struct ctl *ctl, unsigned muted);
+/* A callback for history_read() that ignores the blocks. */
+bool history_skip_block(void *arg, const struct history_block *block);
 /* Reads the log as a report does, for history_extent(). If max_segments is not 0, it reads only so many,
  * and checks the start of the others. Call history_close() in any case. */
 enum ctl_exit history_scan(struct ctl *ctl, size_t max_segments,

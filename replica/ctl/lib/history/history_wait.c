@@ -37,7 +37,7 @@ static bool has_source(const json_t *status, const json_t *names)
 /* If `names` is NULL, any peer counts. */
 static bool has_disconnected(const json_t *status, const json_t *names)
 {
-    const json_t *list = json_object_get(json_object_get(status, "nodes"), "list"), *node;
+    const json_t *list = ctl_status_nodes(status), *node;
     size_t i;
 
     json_array_foreach(list, i, node)
@@ -68,23 +68,19 @@ static void print_progress(uint64_t missing)
         fputs("Waiting for history: checking what this node lacks.\n", stderr);
 }
 
-enum ctl_exit history_wait_for(struct ctl *ctl, const json_t *names, bool has_terminal)
+void history_wait_for(struct ctl *ctl, const json_t *names, bool has_terminal)
 {
     const uint64_t begun_ms = clock_mono_ms();
     uint64_t progress_ms = begun_ms, printed_ms = begun_ms, last_steps = 0, until_ms = 0;
-    enum ctl_exit code;
-    json_t *status;
 
-    while ((code = ctl_request(ctl, ctl_plain_request("status"), &status)) == CTL_OK) {
+    for (;;) {
+        json_auto_t *status = ctl_must_request(ctl, ctl_plain_request("status"));
+        const json_t *fetch = history_fetch_of(status);
         const uint64_t now_ms = clock_mono_ms(),
-                       steps = json_get_unsigned(history_fetch_of(status), "steps"),
-                       missing =
-                           json_get_unsigned(history_fetch_of(status), "missing_blocks");
-        const bool waits = may_get_more(status, names, now_ms, &until_ms);
+                       steps = json_get_unsigned(fetch, "steps");
 
-        json_decref(status);
-        if (!waits)
-            break;
+        if (!may_get_more(status, names, now_ms, &until_ms))
+            return;
         if (steps != last_steps)
             progress_ms = now_ms;
         last_steps = steps;
@@ -92,15 +88,14 @@ enum ctl_exit history_wait_for(struct ctl *ctl, const json_t *names, bool has_te
             (!has_terminal && now_ms - begun_ms >= UNATTENDED_MS)) {
             ctl_complain(
                 "warning: not all history has arrived, but the removal continues");
-            break;
+            return;
         }
         if (now_ms - printed_ms >= PROGRESS_MS) {
             printed_ms = now_ms;
-            print_progress(missing);
+            print_progress(json_get_unsigned(fetch, "missing_blocks"));
         }
         poll(NULL, 0, POLL_MS);
     }
-    return code;
 }
 
 static bool is_pending(const json_t *status)
@@ -114,25 +109,23 @@ static bool is_pending(const json_t *status)
 enum ctl_exit history_wait_for_merge(struct ctl *ctl)
 {
     uint64_t progress_ms = clock_mono_ms(), printed_ms = progress_ms, last_steps = 0;
-    enum ctl_exit code;
-    json_t *status;
 
-    while ((code = ctl_request(ctl, ctl_plain_request("status"), &status)) == CTL_OK) {
+    for (;;) {
+        json_auto_t *status = NULL;
+        const enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
         const json_t *fetch = history_fetch_of(status);
         const uint64_t now_ms = clock_mono_ms(),
                        steps = json_get_unsigned(fetch, "steps");
-        const bool waits = is_pending(status);
 
+        if (code != CTL_OK || !is_pending(status))
+            return code;
         if (steps != last_steps && history_fetch_state(status) != BACKFILL_FAILED)
             progress_ms = now_ms;
         last_steps = steps;
-        if (waits && now_ms - printed_ms >= PROGRESS_MS) {
+        if (now_ms - printed_ms >= PROGRESS_MS) {
             printed_ms = now_ms;
             print_progress(json_get_unsigned(fetch, "missing_blocks"));
         }
-        json_decref(status);
-        if (!waits)
-            break;
         if (now_ms - progress_ms >= STALL_MS) {
             ctl_complain(
                 "cannot compare the phones, because the cluster's history has stopped "
@@ -141,5 +134,4 @@ enum ctl_exit history_wait_for_merge(struct ctl *ctl)
         }
         poll(NULL, 0, POLL_MS);
     }
-    return code;
 }

@@ -4,10 +4,10 @@
 #include "replica/ctl/lib/ctl.h"
 #include "replica/history/note_filter.h"
 
-/* Parses --of, which must have been given, and prints any error. */
-enum ctl_exit note_filter_parse_key(struct ctl *ctl, struct key_spellings *keys);
+/* Parses --of, which must have been given, and exits after an error. */
+void note_filter_parse_key(struct ctl *ctl, struct key_spellings *keys);
 /* Does the same for a valid key that is an argument. */
-enum ctl_exit note_filter_spell_key(struct ctl *ctl, const char *given,
-                                    struct key_spellings *keys);
+void note_filter_spell_key(struct ctl *ctl, const char *given,
+                           struct key_spellings *keys);
 
 #endif

@@ -4,8 +4,6 @@
 #include "replica/ctl/lib/ctl.h"
 #include "replica/output/table.h"
 
-/* Reports a usage error if --by of tallyctl stays has any other value. */
-enum ctl_exit route_rows_check_option(const struct ctl *ctl);
 /* Adds a copy of the row for each of its "routes", with that route's minutes, prepaid and to_bill. A row
  * without that member is all rest. Takes over the row, which may be NULL, as table_add_new() does. */
 void route_rows_add(struct table *table, json_t *row);

@@ -102,7 +102,7 @@ static void report_assumptions(const struct importer *im)
     }
 }
 
-enum ctl_exit read_file_open(const struct ctl *ctl, const char *arg, struct importer *im)
+void read_file_open(const struct ctl *ctl, const char *arg, struct importer *im)
 {
     char *bytes = NULL;
     size_t len = 0;
@@ -113,18 +113,16 @@ enum ctl_exit read_file_open(const struct ctl *ctl, const char *arg, struct impo
             value != NULL ? import_option_set(&im->options, name, value) : NULL;
 
         if (error != NULL && error != import_unknown_option)
-            return ctl_usage_error("--%s %.64s: %s", name, value, error);
+            ctl_die(CTL_USAGE, "--%s %.64s: %s", name, value, error);
     }
-    if (!read_argument(ctl, arg, &bytes, &len)) {
-        free(bytes);
-        return CTL_FAILED;
+    if (!read_argument(ctl, arg, &bytes, &len))
+        ctl_must(CTL_FAILED);
+    if (!importer_open(im, bytes, len)) {
+        read_file_complain(ctl, strcmp(arg, "-") == 0 ? "standard input" : arg,
+                           &im->refusal);
+        ctl_must(CTL_FAILED);
     }
-    if (importer_open(im, bytes, len)) {
-        report_assumptions(im);
-        return CTL_OK;
-    }
-    read_file_complain(ctl, strcmp(arg, "-") == 0 ? "standard input" : arg, &im->refusal);
-    return CTL_FAILED;
+    report_assumptions(im);
 }
 
 /* ---- questions ---- */

@@ -5,9 +5,9 @@
 #include "replica/ctl/lib/ctl.h"
 
 /* Sets im->options from the command line, and decodes the file named by the argument `arg`
- * ("-" for standard input). It may have 2 GiB and 50 million lines. Prints any error.
- * Call importer_free() in either case. */
-enum ctl_exit read_file_open(const struct ctl *ctl, const char *arg, struct importer *im);
+ * ("-" for standard input). It may have 2 GiB and 50 million lines. Exits after an error.
+ * The caller must call importer_free(). */
+void read_file_open(const struct ctl *ctl, const char *arg, struct importer *im);
 /* Prints a refusal after `prefix`. A question also shows the first rows of the file, and a whole
  * command for each answer. */
 void read_file_complain(const struct ctl *ctl, const char *prefix,

@@ -9,6 +9,7 @@
 
 #include "common/base/clock.h"
 #include "common/request/refusal.h"
+#include "common/rules/phone_notes.h"
 #include "replica/ctl/lib/client/batch.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/engine/cluster/join.h"
@@ -26,19 +27,14 @@ enum {
     LOCK_PROVISIONAL_WINS = 5,
 };
 
-static struct msg_text text_of(const char *text)
-{
-    return (struct msg_text){text, (uint8_t)strlen(text)};
-}
-
 /* The strings must outlive the request. */
 static struct ctl_batch_item note_request(uint8_t verb, const char *key,
                                           const char *value)
 {
     struct ctl_batch_item item = {
         .request = {.verb = verb,
-                    .of = text_of(key),
-                    .text = text_of(value),
+                    .of = phone_text(key),
+                    .text = phone_text(value),
                     .name = ADDED_POSITIONS_NOTE,
                     .name_len = sizeof ADDED_POSITIONS_NOTE - 1}};
 
@@ -72,7 +68,7 @@ static const char *other_member(const json_t *status, const char *key)
     const json_t *node;
     size_t i;
 
-    json_array_foreach(json_object_get(json_object_get(status, "nodes"), "list"), i, node)
+    json_array_foreach(ctl_status_nodes(status), i, node)
     {
         if (!json_get_true(node, "self") &&
             strcmp(json_get_text(node, "key", ""), key) == 0)
@@ -89,7 +85,7 @@ enum ctl_exit added_positions_lock(struct ctl *ctl)
 
     for (; clock_mono_ms() < deadline_ms; poll(NULL, 0, LOCK_RETRY_MS)) {
         struct ctl_batch_item item;
-        json_t *status;
+        json_auto_t *status = NULL;
         enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
         const char *other;
 
@@ -102,9 +98,8 @@ enum ctl_exit added_positions_lock(struct ctl *ctl)
         item = note_request(VERB_REMEMBER, ADDED_POSITIONS_LOCK_KEY,
                             json_get_text(status, "key", ""));
         item.request.compares = item.request.late_provisional = true;
-        item.request.old = text_of(other != NULL ? "" : holder);
+        item.request.old = phone_text(other != NULL ? "" : holder);
         code = ctl_batch_submit(&item, 1);
-        json_decref(status);
         wins = status_has_number(item.response.status) ? wins + 1 : 0;
         if (code != CTL_OK || item.response.status == STATUS_FINAL ||
             wins == LOCK_PROVISIONAL_WINS)
@@ -178,7 +173,7 @@ enum ctl_exit added_positions_of_node(json_t *positions)
 {
     struct ctl_node files = {.running = false};
     char id[ID_HEX + 1];
-    json_t *status;
+    json_auto_t *status = NULL;
 
     if (ctl_node_request(&files, ctl_plain_request("status"), &status) != ERR_OK)
         return CTL_FAILED;
@@ -188,7 +183,6 @@ enum ctl_exit added_positions_of_node(json_t *positions)
         json_object_set_new(positions, id,
                             json_integer((json_int_t)s->end.position.number));
     }
-    json_decref(status);
     ctl_node_close(&files);
     return CTL_OK;
 }
@@ -201,12 +195,11 @@ static bool add_note(void *notes, const json_t *note)
 
 json_t *added_positions_list(struct ctl *ctl)
 {
-    json_t *notes = json_object();
+    json_auto_t *notes = json_object();
 
-    if (listing_each(ctl, "notes", ADDED_POSITIONS_NOTE, add_note, notes) == CTL_OK)
-        return notes;
-    json_decref(notes);
-    return NULL;
+    return listing_each(ctl, "notes", ADDED_POSITIONS_NOTE, add_note, notes) == CTL_OK
+               ? json_incref(notes)
+               : NULL;
 }
 
 /* ---- the blocks beyond the positions ---- */

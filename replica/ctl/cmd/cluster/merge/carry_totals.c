@@ -28,7 +28,7 @@ static enum ctl_exit for_each_page(struct ctl_node *node, char after[NAME_MAX_BY
 
     for (bool more = true; more && code == CTL_OK;) {
         const json_t *counters, *counter;
-        json_t *page;
+        json_auto_t *page = NULL;
         size_t i;
 
         if (ctl_node_request(node,
@@ -41,7 +41,6 @@ static enum ctl_exit for_each_page(struct ctl_node *node, char after[NAME_MAX_BY
             snprintf(after, NAME_MAX_BYTES + 1, "%s", json_get_text(counter, "name", ""));
         more = json_get_true(page, "more");
         code = fn(arg, counters);
-        json_decref(page);
     }
     return code;
 }
@@ -190,12 +189,11 @@ static enum ctl_exit add_counters(struct carry *carry, const json_t *positions)
 static enum ctl_exit add_new_part(struct carry *carry)
 {
     enum ctl_exit code = added_positions_lock(carry->ctl);
-    json_t *positions;
+    json_auto_t *positions = json_object();
     bool started;
 
     if (code != CTL_OK)
         return code;
-    positions = json_object();
     carry->amounts = NULL;
     code = prepare(carry, positions);
     started = code == CTL_OK;
@@ -207,7 +205,6 @@ static enum ctl_exit add_new_part(struct carry *carry)
         added_positions_unlock() != CTL_OK)
         code = CTL_FAILED;
     json_decref(carry->amounts);
-    json_decref(positions);
     return code;
 }
 

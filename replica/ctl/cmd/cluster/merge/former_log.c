@@ -73,13 +73,12 @@ static bool load_marker(struct former_log *log)
 /* The first request loads a node's files into memory. */
 static bool load_state(struct former_log *log)
 {
-    json_t *status;
+    json_auto_t *status = NULL;
 
     if (ctl_request(&log->ctl, ctl_plain_request("status"), &status) != CTL_OK)
         return false;
     identify(log, status);
     core_set_wall(log->ctl.node.look.core, clock_wall_ms());
-    json_decref(status);
     return true;
 }
 

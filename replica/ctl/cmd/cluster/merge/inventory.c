@@ -294,8 +294,7 @@ static bool write_file(const json_t *inventory)
 
 void inventory_publish(struct ctl *ctl, const json_t *status)
 {
-    struct site_phones phones = {.country = (unsigned)json_get_number(
-                                     json_object_get(status, "settings"), "country")};
+    struct site_phones phones = {.country = ctl_status_country(status)};
     struct scan s = {.phones = &phones, .names_max = INVENTORY_NAMES_MAX};
     /* A node that is catching up cannot list its data. */
     bool ok = !json_get_true(status, "catching_up") && read_state(&s, ctl, status);

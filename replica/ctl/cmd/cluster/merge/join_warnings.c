@@ -45,7 +45,7 @@ static void warn_of_credit(struct ctl *ctl)
 
 static void warn_of_locks(struct ctl *ctl)
 {
-    json_t *locks = locked_phones_fetch(&ctl->node);
+    json_auto_t *locks = locked_phones_fetch(&ctl->node);
 
     for (size_t i = 0; i < json_array_size(locks); i++)
         ctl_complain(
@@ -54,7 +54,6 @@ static void warn_of_locks(struct ctl *ctl)
     if (json_array_size(locks) > 0)
         ctl_complain(
             "after the join, lock each phone again: tallyctl count toll-fraud --of PHONE --for 3650d --max 1");
-    json_decref(locks);
 }
 
 /* Ends a command with a listed key, quoted for the shell. tallyctl reads the escapes back
@@ -123,13 +122,12 @@ static void warn_of_stays(const json_t *settings)
 
 void ctl_cluster_warn_of_losses(struct ctl *ctl)
 {
-    json_t *settings = ctl_list_phone_settings(ctl);
+    json_auto_t *settings = ctl_list_phone_settings(ctl);
 
     warn_of_credit(ctl);
     warn_of_locks(ctl);
     warn_of_settings(settings);
     warn_of_stays(settings);
-    json_decref(settings);
 }
 
 static void warn_of_difference(void *arg, const struct setting_difference *difference)

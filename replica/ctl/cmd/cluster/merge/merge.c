@@ -65,9 +65,9 @@ static bool compare_prices(struct merge *m, const struct used_prefixes *used,
                            bool *changes)
 {
     struct prices prices;
-    json_t *notes = bill_charges_read_prices(m->ctl, &prices) == CTL_OK
-                        ? prices_notes_json(&prices)
-                        : NULL;
+    json_auto_t *notes = bill_charges_read_prices(m->ctl, &prices) == CTL_OK
+                             ? prices_notes_json(&prices)
+                             : NULL;
     const bool ok =
         notes != NULL &&
         merge_prices_compare(
@@ -75,7 +75,6 @@ static bool compare_prices(struct merge *m, const struct used_prefixes *used,
                                          m->ctl->cmdline->option[CTL_OPT_FORCE] != NULL},
             changes);
 
-    json_decref(notes);
     prices_clear(&prices);
     return ok;
 }
@@ -187,7 +186,7 @@ static enum merge_plan requested_plan(const struct ctl *ctl)
 static void read_plan(struct merge *m, const json_t *positions)
 {
     struct merge_writer *w = &m->writer;
-    json_t *former_claims = NULL, *cluster_claims = NULL;
+    json_auto_t *former_claims = NULL, *cluster_claims = NULL;
     struct merge_facts facts = {
         .is_to_merge = former_log_has_marker(w->log, CLUSTER_JOIN_MERGE_MARKER),
         .requested = requested_plan(m->ctl),
@@ -208,8 +207,6 @@ static void read_plan(struct merge *m, const json_t *positions)
         strcmp(m->claim, MERGE_CLAIM_DONE) == 0 && has_later_data(w->log, positions);
     m->plan = merge_plan_choose(&facts);
     m->has_begun = merge_plan_has_begun(&facts);
-    json_decref(former_claims);
-    json_decref(cluster_claims);
 }
 
 enum ctl_exit merge_prepare(struct merge *m, const json_t *positions)

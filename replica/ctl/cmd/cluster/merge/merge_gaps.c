@@ -1,7 +1,6 @@
 #include "replica/ctl/cmd/cluster/merge/merge_gaps.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "common/base/clock.h"
 #include "common/base/oom.h"
@@ -119,7 +118,7 @@ void merge_gaps_record_locally(struct merge_writer *w, struct ctl *ctl,
 {
     char text[CONTROL_REQUEST_MAX];
     struct writer lines = writer_of(text, sizeof text);
-    json_t *response = NULL;
+    json_auto_t *response = NULL;
 
     if (w->failed || former_log_has_marker(w->log, GAPS_RECORDED_MARKER))
         return;
@@ -139,5 +138,4 @@ void merge_gaps_record_locally(struct merge_writer *w, struct ctl *ctl,
                     json_pack("{s:s, s:s%}", "do", "add-gaps", "gaps", text, lines.len),
                     &response) != CTL_OK ||
         !former_log_set_marker(w->log, GAPS_RECORDED_MARKER, true);
-    json_decref(response);
 }

@@ -235,7 +235,7 @@ static void queue_note(struct walk *walk, const struct listed_key *note)
 static void carry_prices(struct walk *walk)
 {
     struct merge_writer *w = walk->writer;
-    json_t *notes = merge_prices_to_carry(w->log, w->rename.prefix);
+    json_auto_t *notes = merge_prices_to_carry(w->log, w->rename.prefix);
 
     w->failed |= notes == NULL;
     for (size_t i = 0; i < json_array_size(notes) && !w->failed; i++) {
@@ -248,7 +248,6 @@ static void carry_prices(struct walk *walk)
         if (w->count == MERGE_BATCH_MAX || i + 1 == json_array_size(notes))
             finish_page(walk);
     }
-    json_decref(notes);
 }
 
 /* ---- the order of notes ---- */

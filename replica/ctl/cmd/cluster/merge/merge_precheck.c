@@ -23,7 +23,7 @@ struct run {
 
 static bool shares_blocks(const json_t *joined)
 {
-    json_t *streams;
+    json_auto_t *streams = NULL;
     bool shares = false;
 
     if (json_object_size(joined) == 0)
@@ -33,7 +33,6 @@ static bool shares_blocks(const json_t *joined)
     for (void *at = json_object_iter(streams); at != NULL && !shares;
          at = json_object_iter_next(streams, at))
         shares = json_object_get(joined, json_object_iter_key(at)) != NULL;
-    json_decref(streams);
     return shares;
 }
 
@@ -41,36 +40,30 @@ static bool shares_blocks(const json_t *joined)
 static bool would_merge(const struct run *r)
 {
     const json_t *cluster = r->check->inventory;
-    json_t *joined = json_object();
-    enum merge_plan plan;
+    json_auto_t *joined = json_object();
 
     (void)json_object_update(joined, json_object_get(cluster, "joined"));
     /* Another node with this history may have merged since the invitation. */
     (void)json_object_update(joined, json_object_get(r->check->prefixes, "joined"));
-    plan = merge_plan_choose(
-        &(struct merge_facts){.is_to_merge = true,
-                              .log_id = r->log.id,
-                              .former_cluster = r->log.cluster,
-                              .cluster = json_get_text(cluster, "cluster", ""),
-                              .former_claims = json_object_get(r->own, "joined"),
-                              .cluster_claims = joined,
-                              .shares_blocks = shares_blocks(joined)});
-    json_decref(joined);
-    return plan == MERGE_PLAN_MERGE;
+    return merge_plan_choose(&(struct merge_facts){
+               .is_to_merge = true,
+               .log_id = r->log.id,
+               .former_cluster = r->log.cluster,
+               .cluster = json_get_text(cluster, "cluster", ""),
+               .former_claims = json_object_get(r->own, "joined"),
+               .cluster_claims = joined,
+               .shares_blocks = shares_blocks(joined)}) == MERGE_PLAN_MERGE;
 }
 
 /* ---- obstacles ---- */
 
 static bool is_in_call(struct ctl *ctl, const char *phone)
 {
-    json_t *response = NULL;
-    bool found;
+    json_auto_t *response = NULL;
 
     (void)ctl_request(ctl, json_pack("{s:s, s:s}", "do", "phone", "phone", phone),
                       &response);
-    found = json_array_size(json_object_get(response, "calls")) > 0;
-    json_decref(response);
-    return found;
+    return json_array_size(json_object_get(response, "calls")) > 0;
 }
 
 /* A call keeps the name with which it began, and is counted when it ends. */

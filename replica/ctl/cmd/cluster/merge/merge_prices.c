@@ -49,15 +49,13 @@ static json_t *notes_to_carry(const struct prices *own, const json_t *sites,
 /* Also reads the log's own prices, which the caller clears in any case. */
 static json_t *read_prices(struct former_log *log, const char *prefix, struct prices *own)
 {
-    json_t *listing = NULL, *notes;
+    json_auto_t *listing = NULL;
 
     if (bill_charges_read_prices(&log->ctl, own) != CTL_OK ||
         (own->count > 0 &&
          ctl_request(&log->ctl, ctl_plain_request("prices"), &listing) != CTL_OK))
         return NULL;
-    notes = notes_to_carry(own, json_object_get(listing, "sites"), prefix);
-    json_decref(listing);
-    return notes;
+    return notes_to_carry(own, json_object_get(listing, "sites"), prefix);
 }
 
 json_t *merge_prices_to_carry(struct former_log *log, const char *prefix)
@@ -82,7 +80,7 @@ struct comparison {
 /* Where both sides have a note with the same key, the cluster's stays. */
 static bool load_merged(struct comparison *c)
 {
-    json_t *notes = prices_notes_json(&c->cluster);
+    json_auto_t *notes = prices_notes_json(&c->cluster);
     bool ok = notes != NULL;
 
     for (size_t i = 0; ok && i < c->carried.count; i++) {
@@ -93,9 +91,7 @@ static bool load_merged(struct comparison *c)
         ok = (found != NULL && found->since_ms == p->since_ms) ||
              json_array_append_new(notes, price_note_json(p)) == 0;
     }
-    ok = ok && prices_load(notes, &c->merged);
-    json_decref(notes);
-    return ok;
+    return ok && prices_load(notes, &c->merged);
 }
 
 static const struct price *price_of_call(const struct prices *prices,
@@ -207,7 +203,7 @@ static bool print_cluster_changes(const struct comparison *c)
 bool merge_prices_compare(const struct merge_prices_check *check, bool *changes)
 {
     struct comparison c = {.check = check};
-    json_t *carried = read_prices(check->log, check->rename->prefix, &c.own);
+    json_auto_t *carried = read_prices(check->log, check->rename->prefix, &c.own);
     bool ok = carried != NULL;
 
     if (ok)
@@ -224,7 +220,6 @@ bool merge_prices_compare(const struct merge_prices_check *check, bool *changes)
         print_own_changes(&c);
         *changes = print_cluster_changes(&c) || c.changed > 0;
     }
-    json_decref(carried);
     prices_clear(&c.own);
     prices_clear(&c.carried);
     prices_clear(&c.cluster);

@@ -88,7 +88,6 @@ bool merge_rename_receipt(struct merge_rename *r, const char *quota, struct id *
 struct key_walk {
     merge_key_fn *fn;
     void *arg;
-    bool has_failed;
 };
 
 static bool visit_total(void *arg, const json_t *item)
@@ -101,8 +100,8 @@ static bool visit_total(void *arg, const json_t *item)
         json_get_text(item, "of", NULL) == NULL)
         return true;
     key_set_listed(&listed, json_get_text(item, "of", ""), key);
-    walk->has_failed = !walk->fn(walk->arg, json_get_text(item, "name", ""), listed.of);
-    return !walk->has_failed;
+    walk->fn(walk->arg, json_get_text(item, "name", ""), listed.of);
+    return true;
 }
 
 static bool visit_event(void *arg, const struct event *event)
@@ -113,13 +112,13 @@ static bool visit_event(void *arg, const struct event *event)
     if (event->kind != EVENT_QUOTA || event->of.len == 0)
         return true;
     snprintf(name, sizeof name, "%.*s", event->name.len, event->name.bytes);
-    return walk->fn(walk->arg, name, event->of);
+    walk->fn(walk->arg, name, event->of);
+    return true;
 }
 
 static bool visit_totals(struct former_log *log, struct key_walk *walk)
 {
-    return listing_each(&log->ctl, "limits", NULL, visit_total, walk) == CTL_OK &&
-           !walk->has_failed;
+    return listing_each(&log->ctl, "limits", NULL, visit_total, walk) == CTL_OK;
 }
 
 bool merge_rename_each_key(struct former_log *log, merge_key_fn *fn, void *arg)
@@ -131,14 +130,13 @@ bool merge_rename_each_key(struct former_log *log, merge_key_fn *fn, void *arg)
 
 /* ---- loading ---- */
 
-static bool add_quota(void *arg, const char *quota, struct msg_text of)
+static void add_quota(void *arg, const char *quota, struct msg_text of)
 {
     struct merge_rename *r = arg;
 
     if (json_object_get(r->quotas, quota) == NULL &&
         site_phones_is_renamed(&r->phones, r->prefix, of))
         oom_check(json_object_set_new_nocheck(r->quotas, quota, json_true()) == 0);
-    return true;
 }
 
 static bool add_event(void *arg, const struct event *event)
@@ -167,8 +165,7 @@ bool merge_rename_begin(struct merge_rename *r, struct former_log *log,
     const struct merge_options *options = &log->marker.options;
 
     r->prefix = options->prefix;
-    r->phones.country =
-        (unsigned)json_get_number(json_object_get(status, "settings"), "country");
+    r->phones.country = ctl_status_country(status);
     r->phones.keep = options->has_keep ? options->keep : NULL;
     r->phones.own_quotas = r->own_quotas = json_object();
     return *r->prefix == '\0' || former_log_read(log, add_own_quota, r);
@@ -203,8 +200,7 @@ bool merge_rename_load(struct merge_rename *r, struct former_log *log)
 void merge_rename_clear(struct merge_rename *r)
 {
     site_phones_clear(&r->phones);
-    json_decref(r->quotas);
-    json_decref(r->receipts);
-    json_decref(r->own_quotas);
-    r->own_quotas = r->quotas = r->receipts = NULL;
+    json_decrefp(&r->quotas);
+    json_decrefp(&r->receipts);
+    json_decrefp(&r->own_quotas);
 }

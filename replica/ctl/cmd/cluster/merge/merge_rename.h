@@ -22,9 +22,9 @@ bool merge_rename_begin(struct merge_rename *r, struct former_log *log,
 bool merge_rename_load(struct merge_rename *r, struct former_log *log);
 void merge_rename_clear(struct merge_rename *r);
 
-typedef bool merge_key_fn(void *arg, const char *quota, struct msg_text of);
+typedef void merge_key_fn(void *arg, const char *quota, struct msg_text of);
 /* Passes each key of the log's totals and of its quotas' events to `fn`, most of them repeatedly.
- * Returns false after an error, or if `fn` has. */
+ * Returns false after an error. */
 bool merge_rename_each_key(struct former_log *log, merge_key_fn *fn, void *arg);
 
 /* Returns the key under which a quota or a phone's note is carried, which may be in `buffer`. */

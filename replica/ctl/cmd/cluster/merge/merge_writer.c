@@ -52,8 +52,7 @@ void merge_writer_match_spellings(const struct merge_writer *w,
                                   struct msg_request *request)
 {
     request->key_form = KEY_FROM_EXPORT;
-    request->country =
-        (uint16_t)json_get_number(json_object_get(w->status, "settings"), "country");
+    request->country = (uint16_t)ctl_status_country(w->status);
 }
 
 static void print_refusal(const struct ctl_batch_item *item)

@@ -1,7 +1,6 @@
 #include "replica/ctl/cmd/cluster/merge/rename_preview.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "common/base/oom.h"
 #include "common/request/key.h"
@@ -13,7 +12,7 @@ enum { LABEL_SIZE = 64 + NAME_MAX_BYTES };
 /* ---- sets of keys ---- */
 
 /* The value says whether the key is a full phone number. */
-static bool add_key(const struct merge_rename *r, json_t *keys, struct msg_text key)
+static void add_key(const struct merge_rename *r, json_t *keys, struct msg_text key)
 {
     char text[KEY_ESCAPED_SIZE];
 
@@ -22,7 +21,6 @@ static bool add_key(const struct merge_rename *r, json_t *keys, struct msg_text 
                   keys, text,
                   json_boolean(key_is_phone(key.bytes, key.len, r->phones.country))) ==
               0);
-    return true;
 }
 
 static void print_keys(json_t *keys, const char *label)
@@ -72,18 +70,16 @@ static bool is_other_key(const struct merge_rename *r, const struct site_phone *
            site_phones_is_other_key(&r->phones, r->prefix, phone);
 }
 
-static bool print_other_keys(const struct merge_rename *r)
+static void print_other_keys(const struct merge_rename *r)
 {
-    json_t *keys = json_object();
-    bool ok = true;
+    json_auto_t *keys = json_object();
 
-    for (const struct site_phone *p = r->phones.table; ok && p != NULL; p = p->hh.next)
-        ok = !is_other_key(r, p) || add_key(r, keys, p->name);
+    for (const struct site_phone *p = r->phones.table; p != NULL; p = p->hh.next)
+        if (is_other_key(r, p))
+            add_key(r, keys, p->name);
     print_keys(keys, "keys that are not known as phones, and keep their names:");
     if (json_object_size(keys) > 0 && r->phones.keep == NULL)
         ctl_complain("if some of those are phones, name only the others with --keep");
-    json_decref(keys);
-    return ok;
 }
 
 struct kept {
@@ -92,7 +88,7 @@ struct kept {
     bool has_untested; /* One of their quotas has not been searched for phones. */
 };
 
-static bool add_if_kept(void *arg, const char *quota, struct msg_text of)
+static void add_if_kept(void *arg, const char *quota, struct msg_text of)
 {
     struct kept *k = arg;
     const struct merge_rename *r = k->rename;
@@ -103,14 +99,14 @@ static bool add_if_kept(void *arg, const char *quota, struct msg_text of)
         slice_starts_with((struct slice){of.bytes, of.len}, r->prefix) ||
         site_phones_is_renamed(&r->phones, r->prefix, of) ||
         site_phones_site_of(&r->phones, of, site))
-        return true;
+        return;
     phone = site_phones_find(&r->phones, of);
     if (is_other_key(r, phone))
-        return true;
+        return;
     k->has_untested |= phone == NULL && json_object_get(r->own_quotas, quota) == NULL;
     if (json_object_get(k->by_quota, quota) == NULL)
         (void)json_object_set_new_nocheck(k->by_quota, quota, json_object());
-    return add_key(r, json_object_get(k->by_quota, quota), of);
+    add_key(r, json_object_get(k->by_quota, quota), of);
 }
 
 static bool print_kept_by_quota(const struct merge_rename *r, struct former_log *log)
@@ -142,5 +138,6 @@ bool rename_preview_print(const struct merge_rename *r, struct former_log *log)
     if (*r->prefix == '\0')
         return true;
     print_renamed(r);
-    return print_other_keys(r) && print_kept_by_quota(r, log);
+    print_other_keys(r);
+    return print_kept_by_quota(r, log);
 }

@@ -53,14 +53,13 @@ static bool read_cluster(struct search *s)
 static bool is_known_elsewhere(struct search *s, struct msg_text name, bool *is_known)
 {
     char phone[KEY_ESCAPED_SIZE];
-    json_t *response;
+    json_auto_t *response = NULL;
 
     key_escape(name.bytes, name.len, phone);
     if (ctl_request(s->ctl, json_pack("{s:s, s:s}", "do", "shared-phone", "phone", phone),
                     &response) != CTL_OK)
         return false;
     *is_known = json_get_true(response, "shared");
-    json_decref(response);
     return true;
 }
 

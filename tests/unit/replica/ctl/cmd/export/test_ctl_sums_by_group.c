@@ -32,7 +32,7 @@ static void count_at(struct sums *sums, uint64_t ms, const char *counter, bool c
                                 .name = {counter, (uint8_t)strlen(counter)},
                                 .amount = 2};
 
-    cr_assert(sums_add(sums, &event));
+    sums_add(sums, &event);
 }
 
 /* Daylight saving time ends in Berlin on 2026-10-25: the hour from 02:00 occurs twice,

@@ -24,38 +24,6 @@ static struct ctl ctl;
 static uint64_t counted;
 static uint64_t start_ms[SEGMENTS + 2]; /* start time of each segment, by its number */
 
-/* Stubs for the rest of tallyctl. They behave as if the node were not running. */
-enum ctl_exit ctl_request(struct ctl *c, json_t *request, json_t **response)
-{
-    (void)c;
-    (void)response;
-    json_decref(request);
-    return CTL_UNREACHABLE;
-}
-
-enum ctl_exit ctl_status(struct ctl *c, json_t **status)
-{
-    return ctl_request(c, NULL, status);
-}
-
-bool ctl_name_matches(const char *pattern, const json_t *item)
-{
-    (void)pattern;
-    (void)item;
-    return false;
-}
-
-json_t *ctl_plain_request(const char *what)
-{
-    return json_string(what);
-}
-
-enum ctl_exit ctl_usage_error(const char *format, ...)
-{
-    (void)format;
-    return CTL_USAGE;
-}
-
 /* ---- fixture ---- */
 
 static void commit_counts(int counts)

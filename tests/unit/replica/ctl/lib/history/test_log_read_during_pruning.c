@@ -13,38 +13,6 @@ static struct history *history;
 static const struct history_range whole_log = {.limit = UINT64_MAX};
 static char work_dir[] = "/tmp/tally_history_XXXXXX";
 
-/* Stubs for the rest of tallyctl. They behave as if the node were not running. */
-enum ctl_exit ctl_request(struct ctl *c, json_t *request, json_t **response)
-{
-    (void)c;
-    (void)response;
-    json_decref(request);
-    return CTL_UNREACHABLE;
-}
-
-enum ctl_exit ctl_status(struct ctl *c, json_t **status)
-{
-    return ctl_request(c, NULL, status);
-}
-
-bool ctl_name_matches(const char *pattern, const json_t *item)
-{
-    (void)pattern;
-    (void)item;
-    return false;
-}
-
-json_t *ctl_plain_request(const char *what)
-{
-    return json_string(what);
-}
-
-enum ctl_exit ctl_usage_error(const char *format, ...)
-{
-    (void)format;
-    return CTL_USAGE;
-}
-
 static void commit_counts(int counts)
 {
     struct node_time now = {folder.now_ms, folder.now_ms};
