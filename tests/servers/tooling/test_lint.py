@@ -1,4 +1,4 @@
-"""Tests which files tests/lint.py checks if it is limited to the changes since a commit, as in CI."""
+"""Tests which files tests/lint.py checks if it is limited to the changes since a commit, as in CI, and its cache."""
 
 import json
 import os
@@ -6,7 +6,9 @@ import re
 import shutil
 import sys
 from pathlib import Path
+from unittest import mock
 
+import lint
 from support.harness import ROOT, ServerTest, run
 
 BAD_C = "int lint_sample(void);\nint lint_sample(void)\n{\n    int *pointer = 0;\n    return *pointer;\n}\n"
@@ -39,3 +41,22 @@ class ChangedFiles(ServerTest):
                        env=os.environ | {"TALLY_LINT_SINCE": "HEAD~", "TALLY_LINT_ANALYZER": analyzer})
             self.assertEqual((done.returncode, set(re.findall(r"(\w+\.\w+):\d+:", done.stdout))), (1, expected),
                              done.stderr)
+
+
+class Cache(ServerTest):
+    def test_a_result_is_reused_until_an_included_header_changes(self):
+        root = Path(self.folder)
+        shutil.copy(os.path.join(ROOT, ".clang-tidy"), root)
+        (root / "same.c").write_text('#include "type.h"\nint same(type n);\nint same(type n) { return n == n; }\n')
+        entry = {"directory": str(root), "file": str(root / "same.c"), "command": "cc -c same.c"}
+        (root / "compile_commands.json").write_text(json.dumps([entry]))
+        self.enterContext(mock.patch.object(lint, "ROOT", str(root)))
+        self.enterContext(mock.patch.dict(os.environ, TALLY_LINT_CACHE=str(root / "cache")))
+
+        (root / "type.h").write_text("typedef int type;\n")
+        found = lint.clang_tidy("same.c", str(root))
+        self.assertIn("both sides of operator are equivalent", found)
+        with mock.patch.object(lint, "run", side_effect=AssertionError("clang-tidy ran again")):
+            self.assertEqual(lint.clang_tidy("same.c", str(root)), found)
+        (root / "type.h").write_text("typedef double type;\n")
+        self.assertEqual(lint.clang_tidy("same.c", str(root)), "")
