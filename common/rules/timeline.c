@@ -4,19 +4,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/request/msg_text.h"
 #include "common/rules/phone_labels.h"
 #include "common/text/decimal.h"
 
 static const struct msg_text no_label = {"", 0};
 
-static bool is_same(struct msg_text a, struct msg_text b)
-{
-    return a.len == b.len && memcmp(a.bytes, b.bytes, a.len) == 0;
-}
-
 static bool is_former(struct msg_text label)
 {
-    return is_same(label, phone_text(PHONE_LABEL_FORMER));
+    return msg_text_equals(label, phone_text(PHONE_LABEL_FORMER));
 }
 
 /* ---- marks ---- */
@@ -54,7 +50,7 @@ bool timeline_mark_parse(struct msg_text key, struct msg_text *phone,
 
 static bool is_vacancy(const struct timeline_mark *mark)
 {
-    return mark->is_start && is_same(mark->label, phone_text(TIMELINE_VACANT));
+    return mark->is_start && msg_text_equals(mark->label, phone_text(TIMELINE_VACANT));
 }
 
 /* A vacancy can have the end of a label whose start is not stored: that of a removed user, or one that
@@ -62,7 +58,7 @@ static bool is_vacancy(const struct timeline_mark *mark)
  * both deleted it. */
 static bool ends_same_label(const struct timeline_mark *mark, size_t i)
 {
-    return i >= 2 && is_same(mark[i - 2].label, mark[i].label) &&
+    return i >= 2 && msg_text_equals(mark[i - 2].label, mark[i].label) &&
            !is_former(mark[i].label);
 }
 
@@ -112,8 +108,8 @@ static struct msg_text other_label(const struct timeline *t, uint64_t ms,
     for (size_t i = t->count; i-- > 0 && t->mark[i].ms > ms;) {
         const struct msg_text label = label_of(t, i);
 
-        if (label.len > 0 && !is_former(label) && !is_same(label, a) &&
-            !is_same(label, b))
+        if (label.len > 0 && !is_former(label) && !msg_text_equals(label, a) &&
+            !msg_text_equals(label, b))
             return label;
     }
     return no_label;
@@ -148,7 +144,7 @@ static bool set_mark(const struct timeline *t, struct timeline_mark mark,
                      struct timeline_mark *edit)
 {
     *edit = mark;
-    return !is_same(stored_label(t, mark.ms, mark.is_start), mark.label);
+    return !msg_text_equals(stored_label(t, mark.ms, mark.is_start), mark.label);
 }
 
 static bool set_end(const struct timeline *t, uint64_t ms, struct msg_text label,
@@ -195,10 +191,10 @@ bool timeline_correct(const struct timeline *t, struct msg_text wrong,
     for (size_t i = 0; i < t->count; i++) {
         const struct timeline_mark *mark = &t->mark[i];
 
-        if (is_same(mark->label, wrong) && !is_vacancy(mark) &&
+        if (msg_text_equals(mark->label, wrong) && !is_vacancy(mark) &&
             mark[mark->is_start].ms > t->removed_ms) {
             *edit = (struct timeline_mark){mark->ms, mark->is_start, label};
-            return !is_same(wrong, label);
+            return !msg_text_equals(wrong, label);
         }
     }
     return false;
@@ -212,8 +208,9 @@ bool timeline_join(const struct timeline *t, struct msg_text label,
         const size_t next = i + 1 + is_empty(t, i + 1);
 
         if (!t->mark[i].is_start && ms > t->removed_ms &&
-            is_same(label_of(t, i), label) && is_same(label_of(t, next), label) &&
-            !t->mark[next].is_start && is_same(t->mark[next].label, label))
+            msg_text_equals(label_of(t, i), label) &&
+            msg_text_equals(label_of(t, next), label) && !t->mark[next].is_start &&
+            msg_text_equals(t->mark[next].label, label))
             return delete_start(t, ms, edit) || set_end(t, ms, no_label, edit);
     }
     return false;
@@ -246,12 +243,12 @@ static bool give_back(const struct timeline *t, uint64_t ms, struct msg_text lab
 {
     size_t i = entry_at(t, ms);
 
-    if (!is_same(label_of(t, i), label))
+    if (!msg_text_equals(label_of(t, i), label))
         return false;
     for (; i > 0; i--) {
         const size_t previous = i - 1 - is_empty(t, i - 1);
 
-        if (!is_same(label_of(t, previous), label))
+        if (!msg_text_equals(label_of(t, previous), label))
             return rename_entry(t, i, label_of(t, previous), edit);
         if (t->mark[previous].ms == t->removed_ms && t->removed_ms != 0)
             return false;
@@ -266,7 +263,7 @@ bool timeline_hand_over(const struct timeline *t, uint64_t ms, struct msg_text l
     const struct msg_text former = timeline_label_at(t, ms);
 
     return replace_after(t, ms, former, label, edit) || give_back(t, ms, label, edit) ||
-           (former.len > 0 && !is_former(former) && !is_same(former, label) &&
+           (former.len > 0 && !is_former(former) && !msg_text_equals(former, label) &&
             timeline_join(t, former, edit));
 }
 
@@ -290,7 +287,8 @@ bool timeline_undo_removal(const struct timeline *t, uint64_t ms,
         return false;
     /* Version 0.12.0 stores no starts, and ends the removed label again a moment after the removal. */
     if (next + 1 < t->count && !t->mark[next].is_start && !t->mark[next + 1].is_start)
-        return is_same(t->mark[next].label, removed) && t->mark[next].ms <= ms + 1000
+        return msg_text_equals(t->mark[next].label, removed) &&
+                       t->mark[next].ms <= ms + 1000
                    ? set_end(t, t->mark[next].ms, no_label, edit)
                    : set_start(t, t->mark[next].ms, label_of(t, next + 1), edit);
     return set_end(t, t->mark[next].ms, is_former(removed) ? no_label : removed, edit) ||

@@ -5,6 +5,7 @@
 
 #include "common/base/minmax.h"
 #include "common/request/key.h"
+#include "common/request/msg_text.h"
 #include "common/request/refusal.h"
 #include "common/rules/quota_names.h"
 #include "common/text/time_text.h"
@@ -30,11 +31,6 @@ static json_t *refuse(const char *type, json_t *message)
 static const char *billed_phone(const struct call_note *note)
 {
     return *note->to != '\0' ? note->to : note->phone;
-}
-
-static bool is_text(struct msg_text text, const char *other)
-{
-    return text.len == strlen(other) && memcmp(text.bytes, other, text.len) == 0;
 }
 
 /* ---- the new note ---- */
@@ -113,9 +109,9 @@ static bool is_of_phone(const struct event *call, const char *phone)
 {
     const struct event_correction *c = call->correction;
 
-    return is_text(call->of, phone) ||
+    return msg_text_is(call->of, phone) ||
            (c != NULL && c->note != NULL && strcmp(c->note->phone, phone) == 0) ||
-           (c != NULL && c->original != NULL && is_text(c->original->of, phone));
+           (c != NULL && c->original != NULL && msg_text_is(c->original->of, phone));
 }
 
 static bool lacks_id(const struct call_note *note)
@@ -137,7 +133,8 @@ static bool may_be_same_call(const struct plan *p, const struct event *other)
     const struct call_note *its = c != NULL ? c->note : NULL;
     struct event original = c != NULL && c->original != NULL ? *c->original : *other;
 
-    if ((!lacks_id(&p->note) && !lacks_id(its)) || !is_text(other->name, p->note.quota) ||
+    if ((!lacks_id(&p->note) && !lacks_id(its)) ||
+        !msg_text_is(other->name, p->note.quota) ||
         (its != NULL && its->key.hash == p->note.key.hash))
         return false;
     if (!is_of_phone(other, billed_phone(&p->note)) &&
@@ -190,7 +187,7 @@ static void check_overlap(struct plan *p, const struct event *other)
 static void check_credit(struct plan *p, const struct event *count)
 {
     if (!call_count_took_credit(count) || !call_note_covers(&p->note, count) ||
-        (p->credit != NULL && is_text(count->name, MINUTES_QUOTA)))
+        (p->credit != NULL && msg_text_is(count->name, MINUTES_QUOTA)))
         return;
     json_decref(p->credit);
     p->credit = json_pack("{s:o*, s:s%}", "phone", event_key_json(count->of), "name",

@@ -5,6 +5,7 @@
 
 #include "common/base/minmax.h"
 #include "common/request/call_report.h"
+#include "common/request/msg_text.h"
 #include "common/rules/quota_names.h"
 #include "replica/billing/stay_calls.h"
 #include "replica/engine/core/quotas/quota_record.h"
@@ -87,8 +88,7 @@ static uint64_t rank_of(const struct finder *f, const struct event *count)
     const uint64_t ms = call_key_ms(f->key),
                    distance_ms =
                        max_u64(ms, count->counted_ms) - min_u64(ms, count->counted_ms);
-    const bool is_minutes =
-        slice_equals((struct slice){count->name.bytes, count->name.len}, MINUTES_QUOTA);
+    const bool is_minutes = msg_text_is(count->name, MINUTES_QUOTA);
 
     return (uint64_t)is_minutes << 63 |
            (uint64_t)(count->period == QUOTA_CALENDAR + CALENDAR_MONTH) << 62 |
@@ -177,9 +177,7 @@ static bool collect(void *arg, const struct event *event)
     struct phone_log *p = arg;
     const struct event *e = uncorrected(event);
 
-    return e->of.len != strlen(p->note->phone) ||
-           memcmp(e->of.bytes, p->note->phone, e->of.len) != 0 ||
-           stay_log_add(&p->log, e);
+    return !msg_text_is(e->of, p->note->phone) || stay_log_add(&p->log, e);
 }
 
 static const struct stay_event *find_event(const struct stay_log *log,

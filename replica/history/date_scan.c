@@ -6,6 +6,7 @@
 #include "common/base/array.h"
 #include "common/base/minmax.h"
 #include "common/request/call_details.h"
+#include "common/request/msg_text.h"
 #include "common/rules/quota_names.h"
 #include "replica/engine/log/read_with_archive.h"
 #include "replica/engine/log/segment_frames.h"
@@ -36,11 +37,6 @@ static void add_date(struct date_range *dates, uint64_t ms)
     dates->newest_ms = max_u64(dates->newest_ms, ms);
 }
 
-static bool is_named(struct msg_text name, const char *wanted)
-{
-    return slice_equals((struct slice){name.bytes, name.len}, wanted);
-}
-
 /* A count that is no report still replaces the lease of its call (call_set.h). Returns how long before
  * its block that call can have been answered. One that was booked by hand does not have its length. */
 static uint64_t call_age_ms(struct msg_text name, struct msg_text tag)
@@ -49,7 +45,7 @@ static uint64_t call_age_ms(struct msg_text name, struct msg_text tag)
 
     if (call_details_parse(tag.bytes, tag.len, &call))
         return call.seconds * UINT64_C(1000);
-    return is_named(name, MINUTES_QUOTA) || is_named(name, PREPAID_QUOTA)
+    return msg_text_is(name, MINUTES_QUOTA) || msg_text_is(name, PREPAID_QUOTA)
                ? CALL_REPORT_KEPT_MS
                : 0;
 }
@@ -83,10 +79,10 @@ static void add_note(struct scanner *s, const struct op *op)
     struct msg_text name, key;
 
     note_op_split(op, &name, &key);
-    if (is_named(name, UNMERGED_NOTE))
+    if (msg_text_is(name, UNMERGED_NOTE))
         s->dates.flags |= DATES_HAVE_GAPS;
-    else if (is_named(name, phone_note_names[PHONE_NOTE_STAY]) ||
-             is_named(name, phone_note_names[PHONE_NOTE_TERMS]))
+    else if (msg_text_is(name, phone_note_names[PHONE_NOTE_STAY]) ||
+             msg_text_is(name, phone_note_names[PHONE_NOTE_TERMS]))
         date_index_add_phone(s->index, key, s->number);
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/request/join_notes.h"
+#include "common/request/msg_text.h"
 #include "common/rules/phone_labels.h"
 #include "common/rules/timeline.h"
 #include "replica/engine/core/internal.h"
@@ -47,8 +48,7 @@ void label_notes_find_marks(const struct core *core, const struct msg_request *r
 
     /* A correction edits the timeline itself, and a merge copies it. */
     if (request->correction || join_note_is_copy(&request->id) ||
-        (former.len == next.len &&
-         (next.len == 0 || memcmp(former.bytes, next.bytes, next.len) == 0)))
+        msg_text_equals(former, next))
         return;
     if (former.len > 0)
         add_mark(core, request->of, (struct timeline_mark){now_ms, false, former}, marks);
