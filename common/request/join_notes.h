@@ -18,7 +18,7 @@ bool join_note_is_internal(const char *name, size_t len);
 bool join_name_is_reserved(const char *name, size_t len);
 #define JOIN_NAME_RESERVED "this name is reserved for tallyctl cluster join"
 
-/* Marks the random id of a note that a merge copies, as opposed to one that somebody changes. */
+/* Marks the random id of a note that repeats an earlier change, as a merge's copy does. Activity omits it. */
 void join_note_mark_copy(struct id *id);
 bool join_note_is_copy(const struct id *id);
 

@@ -1,8 +1,12 @@
 /* replica/control/phones/label_correction.c: The request "correct-label" (server/api/openapi.json), which
  * edits a phone's timeline. */
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/request/join_notes.h"
+#include "common/request/key.h"
+#include "common/request/msg_text.h"
 #include "common/request/refusal.h"
 #include "common/rules/phone_labels.h"
 #include "replica/control/phones/phone_request.h"
@@ -30,9 +34,7 @@ static json_t *apply(const struct phone_request *r, bool has_edit,
 
 static bool had_label(const struct timeline *t, uint64_t ms, struct msg_text label)
 {
-    const struct msg_text had = timeline_label_at(t, ms);
-
-    return had.len == label.len && memcmp(had.bytes, label.bytes, had.len) == 0;
+    return msg_text_equals(timeline_label_at(t, ms), label);
 }
 
 /* Returns true if a handover after `ms` replaces the one of a removal, whose user has left at left_ms. A
@@ -48,36 +50,42 @@ static bool moves_removal(const struct timeline *t, uint64_t left_ms, uint64_t m
     return had_label(t, ms, label) && !had_label(t, left_ms, label);
 }
 
-/* Makes *write store the new time in the removal's note. Returns false if that is full. */
-static bool redate_removal(const struct phone_store *store, struct stay_note removal,
-                           uint64_t left_ms, struct phone_write *write)
+/* Returns true if the handover moves the phone's last removal. *write then stores the new time in the stay's
+ * note, where a bill without labels finds it. */
+static bool redates_removal(const struct phone_store *store, const struct timeline *t,
+                            uint64_t ms, struct msg_text label, struct phone_write *write)
 {
     const struct msg_text old = phone_store_note(store, PHONE_NOTE_STAY);
+    struct stay_note note = stay_note_parse(old);
+    uint64_t *left_ms =
+        stay_note_is_removal(&note) ? &note.left_ms : &note.earlier_left_ms;
 
-    removal.left_ms = left_ms;
-    removal = stay_note_parse(stay_note_format(&removal, write->value));
+    if (t->removed_ms == 0 || stay_note_is_unfinished(&note) ||
+        !moves_removal(t, *left_ms != 0 ? *left_ms : t->removed_ms, ms, label))
+        return false;
+    *left_ms = ms;
+    note = stay_note_parse(stay_note_format(&note, write->value));
     phone_store_remember(store, PHONE_NOTE_STAY, write);
     write->request.old =
         (struct msg_text){memcpy(write->old, old.bytes, old.len), old.len};
     write->request.compares = write->request.late_provisional = true;
-    return removal.left_ms != 0;
+    randombytes_buf(&write->request.id, sizeof write->request.id);
+    join_note_mark_copy(&write->request.id);
+    key_mark_id(&write->request);
+    return *left_ms != 0; /* A full note omits it. */
 }
 
 /* The removal's note changes first, because the edits erase the boundary by which a retry finds it. */
 static json_t *hand_over(const struct phone_request *r, const struct timeline *t,
                          uint64_t since_ms, struct msg_text label)
 {
-    const struct stay_note last =
-        stay_note_parse(phone_store_note(&r->store, PHONE_NOTE_STAY));
     struct timeline_mark edit;
     struct phone_write write;
     json_t *refusal;
 
     if (!phone_request_may_backdate(t, since_ms - 1, label, &refusal))
         return refusal;
-    if (last.removes && last.state == STAY_CLOSED &&
-        moves_removal(t, stay_note_left_ms(&last), since_ms - 1, label) &&
-        redate_removal(&r->store, last, since_ms - 1, &write))
+    if (redates_removal(&r->store, t, since_ms - 1, label, &write))
         return phone_request_write(r, &write.request);
     return apply(r, timeline_hand_over(t, since_ms - 1, label, &edit), &edit);
 }
@@ -124,6 +132,9 @@ static json_t *take_step(const struct phone_request *r, const struct timeline *t
     if (has(r, "former_label") && wrong.len == 0)
         return control_invalid(
             "\"former_label\": expected the label that the earlier calls have");
+    if (label.len == 0 && !has(r, "label"))
+        return phone_request_done(r, "ignored",
+                                  "The phone has no label to give to its earlier calls.");
     if (label.len == 0 && !has(r, "since"))
         return control_invalid("nothing was changed: the right label is missing");
     if (!former_labels_fit(&r->store))

@@ -107,6 +107,19 @@ class Timeline(TimedTest):
                 self.assertEqual(bill(node, "--of", phone), [("Ann", row["to_bill"])] if phone != "205"
                                  else [("Ann", 3), ("Ben", 4)])
 
+    def test_a_handover_moves_a_removal_that_check_outs_have_followed(self):
+        node = self.timed_node("pbx")
+        for phone, (steps, part) in enumerate((
+                (("--remove --label Ben", "check-out", "--label Ben --since {2}"), 1),
+                (("--remove --label Ben", "check-out", "--label Ben --since {3}", 8, "check-out", "--remove"), 3),
+                (("--remove --label Ben --since {2}", "check-out", "check-out --undo", "--label Ben --since {3}"), 3),
+                (("--remove --since {2}", "check-out", "--label Ben --since {3}"), 1)), 201):
+            with self.subTest(steps=steps):
+                self.play(node, str(phone), "--label Ann", 1, 2, 4, *steps)
+                row = json.loads(node.ctl("--json", "bill", "--of", str(phone)).stdout.splitlines()[0])
+                self.assertEqual((row["former_users"][0]["to_bill"], bill(node, "--of", str(phone))[0]),
+                                 (part, ("Ann", part)))
+
     def test_a_correction_renames_any_number_of_shifts(self):
         node = self.timed_node("pbx")
         for name in ("Bne", "Ann") * 20:
@@ -166,6 +179,21 @@ class OverHttp(FrontDesk):
             self.http("POST", path, body, 400)
         self.assertEqual(bill(self.server), [("Ann", 1), ("Ben", 2), ("Cy", 4)])
         self.assert_described()
+
+    def test_activity_has_a_removal_once_although_a_handover_has_moved_it(self):
+        self.ctl("phone 201 --label Ann")
+        self.call(1)
+        second = self.call(2)
+        self.ctl("phone 201 --remove --label Ben")
+        self.http("POST", "phone/label/correct?phone=201", {"label": "Ben", "since": second})
+        self.assertEqual([event["phone_change"]["action"] for event in self.http("GET", "events")["events"]
+                          if "phone_change" in event], ["check-out"])
+
+    def test_a_phone_without_a_label_has_none_to_give_to_its_earlier_calls(self):
+        self.call(1)
+        response = self.http("POST", "phone/label/correct?phone=201", {"former_label": "Ann"})
+        self.assertEqual((response["changed"], [each["type"] for each in response["warnings"]]), (False, ["ignored"]))
+        self.http("POST", "phone/label/correct?phone=201", {"former_label": "Ann", "label": ""}, 400)
 
     def test_the_undo_of_a_removal_needs_its_rights(self):
         self.call(1)
