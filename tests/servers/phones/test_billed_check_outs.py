@@ -1,6 +1,9 @@
 """A check-out stores what it billed, and bills name whatever has changed since."""
 
+import os
 import re
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from support.growing_bills import DECEMBER, LEASE_S, GrowingBillsTest
 from support.harness import eventually
@@ -53,6 +56,21 @@ class Billed(StaysTest):
         call.report(265)
         stay = self.stay("201")
         self.assertEqual((stay["incomplete"], stay["not_collected"]), (False, 5))
+
+    def test_a_report_that_arrives_after_the_stay_was_read_is_billed(self):
+        node = self.pbx()
+        pipe = Path(node.state, "gaps-dismissed")  # The reader of a stay opens it after the log.
+        for phone, check_out in (("201", lambda: node.ctl("check-out", "201")),
+                                 ("202", lambda: self.http("POST", "phone/check-out?phone=202", key="a"))):
+            with self.subTest(phone), ThreadPoolExecutor(1) as pool:
+                LeasedCall(node, phone).report(120)
+                os.mkfifo(pipe)
+                done = pool.submit(check_out)
+                with pipe.open("wb"):
+                    pipe.unlink()
+                    LeasedCall(node, phone).report(60)
+                done.result()
+                self.assertEqual(amounts(self.stay(phone)["billed"]), (3, "0.30"))
 
     def test_a_corrected_price_lists_the_check_outs_and_leaves_what_they_billed(self):
         node = self.pbx()
