@@ -116,10 +116,14 @@ static struct id tallyctl_id(const struct msg_request *correction, const char *k
     return hash_with_amount(&id, correction->amount);
 }
 
+struct id correction_id_for_amount(const struct id *id, int32_t amount)
+{
+    return id_is_correction(id) ? *id : hash_with_amount(id, amount);
+}
+
 void correction_set_counter(struct msg_request *correction)
 {
-    if (!id_is_correction(&correction->id))
-        correction->id = hash_with_amount(&correction->id, correction->amount);
+    correction->id = correction_id_for_amount(&correction->id, correction->amount);
 }
 
 void correction_set_key(struct msg_request *correction, enum correction_interface from,

@@ -12,8 +12,10 @@ struct msg_request correction_request(const char *name, int32_t amount,
  * quota has a key, a reason that could pass for a check-out gets a final period. */
 void correction_set_quota(struct msg_request *correction, const struct msg_request *get);
 
-/* Makes the correction apply to a counter. Only its id shows that it is no call, so this replaces
- * one that the user gave in hexadecimal. A quota keeps such an id, because its receipts have it. */
+/* Returns the hash of an id that the user has chosen in hexadecimal, and of the amount. It returns any other
+ * id of a correction unchanged. */
+struct id correction_id_for_amount(const struct id *id, int32_t amount);
+/* Makes the correction apply to a counter. Only its id shows that it is no call, so that becomes such a hash. */
 void correction_set_counter(struct msg_request *correction);
 
 /* For a key without a total, a correction without a period takes the one that was counted last.

@@ -99,6 +99,7 @@ static void build_correction(struct credit *c)
         correction_set_key(&c->correction,
                            view->token != NULL ? CORRECTION_HTTP : CORRECTION_TALLYCTL,
                            key);
+    core_quota_choose_id(view->core, &c->correction);
 }
 
 static void format_logged_id(const struct credit *c, char text[ID_HEX + 1])

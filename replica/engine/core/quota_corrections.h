@@ -4,6 +4,10 @@
 #define REPLICA_ENGINE_CORE_QUOTA_CORRECTIONS_H
 #include "replica/engine/core/core.h"
 
+/* Lets an id that the user has chosen in hexadecimal stand for a correction of each amount, as any other text
+ * does. The first amount keeps that id, under which version 0.12.0 stores and finds its receipt. */
+void core_quota_choose_id(const struct core *core, struct msg_request *correction);
+
 /* Returns the id that the correction has in the log, or would get if it were submitted now. */
 struct id core_quota_correction_id(const struct core *core,
                                    const struct msg_request *correction);

@@ -138,6 +138,19 @@ class OneNode(ApiTest):
         by_tallyctl(node, Payment("p2", -1))
         self.assertEqual(by_http(node, Payment("p2", -2))["total"], -113)
 
+    def test_a_hexadecimal_id_with_another_amount_is_a_new_payment_unless_tallyctl_has_printed_it(self):
+        node, key = self.server, "5d41402abc4b2a76b9719d911017c592"
+        self.assertEqual([by_tallyctl(node, Payment(key, amount))["total"] for amount in (-20, -5, -20, -5)],
+                         [-20, -25, -25, -25])
+        self.assertTrue(by_http(node, Payment(key, -5))["repeat"])
+        self.assertEqual([rows_of(node.ctl("--json", "credit", "201", "--minutes", minutes, "--id", key))[0]["total"]
+                          for minutes in ("5", "7", "7", "20")], [-25, -32, -32, -32])
+        overdraft = node.ctl("credit", "201", "--minutes", "99", "--take-back", "--id", key, check=False)
+        self.assertIn("--force", overdraft.stderr)
+        printed = by_tallyctl(node, Payment("p", -1))["id"]
+        reused = node.ctl("credit", "201", "--minutes", "2", "--id", printed, check=False)
+        self.assertIn("the id was used", reused.stderr)
+
     def test_the_same_id_for_another_phone_or_period_is_a_new_payment(self):
         by_http(self.server, Payment("p", -60))
         self.assertNotIn("repeat", by_tallyctl(self.server, Payment("p", -60, "202")))

@@ -1,10 +1,28 @@
 #include "replica/engine/core/quota_corrections.h"
 
+#include "common/request/correction.h"
 #include "replica/engine/core/counter_revision.h"
 #include "replica/engine/core/internal.h"
 #include "replica/engine/core/peer_rules.h"
 #include "replica/engine/core/quotas/quota_reports.h"
 #include "replica/engine/core/request_key.h"
+
+void core_quota_choose_id(const struct core *core, struct msg_request *correction)
+{
+    struct msg_request further = *correction;
+    struct request_key storage;
+    const struct msg_request *resolved;
+    const struct quota_record *first;
+
+    if (id_is_zero(&correction->other_id) || id_is_correction(&correction->id))
+        return;
+    further.id = correction_id_for_amount(&correction->id, correction->amount);
+    resolved = request_key_resolve(core, &limits_component, correction, &storage);
+    first = quota_receipt_find(core, resolved, quota_named_period(resolved)).original;
+    if (first != NULL ? first->value.amount != correction->amount
+                      : core_quota_remembers(core, &further))
+        correction->id = further.id;
+}
 
 struct id core_quota_correction_id(const struct core *core,
                                    const struct msg_request *correction)

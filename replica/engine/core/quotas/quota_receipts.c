@@ -13,6 +13,7 @@
 
 #include <string.h>
 
+#include "common/request/correction.h"
 #include "common/request/key.h"
 #include "replica/engine/core/internal.h"
 #include "replica/engine/core/quota_export.h"
@@ -76,6 +77,13 @@ static struct quota_receipt find_by_id(const struct core *core,
     return r;
 }
 
+static bool has_amount(const struct quota_receipt *receipt,
+                       const struct msg_request *request)
+{
+    return receipt->original != NULL &&
+           receipt->original->value.amount == request->amount;
+}
+
 struct quota_receipt quota_receipt_find(const struct core *core,
                                         const struct msg_request *request,
                                         uint64_t period)
@@ -89,7 +97,15 @@ struct quota_receipt quota_receipt_find(const struct core *core,
         return own;
     other = find_by_id(core, request, &request->other_id, period);
     own.is_pending |= other.is_pending;
-    if (other.original == NULL || other.original->value.amount != request->amount)
+    if (!has_amount(&other, request)) {
+        /* tallyctl may have used the key for several amounts; see core_quota_choose_id(). */
+        const struct id id =
+            correction_id_for_amount(&request->other_id, request->amount);
+
+        other = find_by_id(core, request, &id, period);
+        own.is_pending |= other.is_pending;
+    }
+    if (!has_amount(&other, request))
         return own;
     own.original = other.original;
     /* The copy belongs to the period of the original. */
