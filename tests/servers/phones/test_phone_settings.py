@@ -96,6 +96,18 @@ class Settings(FrontDesk):
         self.dial("299", outcome="locked")
         self.assertEqual(self.phone("299")["notices"], [])
 
+    def test_a_call_that_began_in_an_outage_gets_its_allowance_once_the_node_is_back(self):
+        def left(phone, terms, call="fraud={},route=national"):
+            meter = f":meter,minutes,of={phone},per=month,unit=60,id=c{phone}{terms}"
+            return allowed(self.server, f"lock={phone},{call.format(phone)},{meter}")
+
+        for phone, minutes in ("201", "30"), ("202", "12"), ("203", "unlimited"), ("204", "default"):
+            self.dial(phone, 10, MONTHLY_MINUTES="10")
+            self.server.ctl("phone", phone, "--minutes", minutes)
+        self.assertEqual([left("201", ",max=10"), left("202", ""), left("204", ",max=10")], [1200, 120, 60])
+        self.assertEqual(left("203", ",max=10"), left("204", ""))
+        self.assertEqual(left("201", ",max=11", "fraud={},budget=480"), 60, "an admitted call keeps its maximum")
+
     def test_an_allowance_replaces_only_the_maximum(self):
         rules = {"MONTHLY_MINUTES": "500,201=10", "MONTHLY_CALLS": "1"}
         self.dial("201", 10, **rules)
