@@ -13,6 +13,18 @@ from support.timed_nodes import wait_in_sync
 
 
 class Estimates(GrowingBillsTest):
+    def test_every_monthly_bill_names_the_refund_of_a_waived_call_that_credit_has_paid_for(self):
+        node = self.pbx()
+        node.ctl("credit", "201", "--minutes", "10", "--force")
+        call = LeasedCall(node, "201", MINUTES, PREPAID).renew(170)
+        self.clock.elapse(LEASE_S)
+        key = rows(node, "bill --by call")[0]["key"]
+        node.ctl("call", key, "--waive")
+        call.report(200)
+        warning, = self.http("GET", "bill?month=this")["warnings"]
+        self.assertEqual((warning["type"], warning["message"].split()[-1]), ("refund_due", key))
+        self.assertIn(warning["message"], node.ctl("bill").stderr)
+
     def test_every_interface_charges_and_marks_the_calls_of_a_crash(self):
         node = self.pbx()
         node.ctl("credit", "201", "--minutes", "10", "--force")
