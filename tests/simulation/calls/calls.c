@@ -7,6 +7,7 @@
 #include "common/request/call_report.h"
 #include "replica/engine/core/internal.h"
 #include "replica/engine/core/limits/call_leases.h"
+#include "replica/engine/core/peer_rules.h"
 #include "replica/engine/core/quotas/quota_internal.h"
 #include "replica/phones/check_out.h"
 #include "tests/simulation/broken.h"
@@ -379,6 +380,30 @@ static void undo(struct machine *m, enum phone phone)
 
 /* ---- the history ---- */
 
+/* Asterisk's backlog reaches a returning node before the check-outs that its peer has made meanwhile. */
+static void heal(struct world *w)
+{
+    struct machine *m = &w->machine[SECOND];
+
+    for (const struct sim_call *call = w->calls;
+         m->node != NULL && call < w->calls + w->count; call++) {
+        const struct stay_note stay = stay_of(&w->machine[FIRST], call->phone);
+        const int64_t before = total_of(m, call->phone, CREDIT);
+
+        if (call->state != REPORTING || call->answered_ms > stay_note_open_ms(&stay) ||
+            call->answered_ms + call->length_ms + MINUTE_MS > w->now.wall_ms)
+            continue;
+        core_set_behind(node_core(m->node), true);
+        submit_report(m, call);
+        core_set_behind(node_core(m->node), false);
+        machines_run(w, 0);
+        if (total_of(m, call->phone, CREDIT) != before)
+            broken("a returning node charges call %td to the next guest",
+                   call - w->calls);
+    }
+    w->is_partitioned = false;
+}
+
 /* Retries can reach the cluster between the join and the merge, or share a block with it. */
 static void merge(struct world *w)
 {
@@ -422,7 +447,10 @@ static void run_event(struct world *w)
         if (draw >= 78)
             lose_power(m);
     } else if (draw < 92) {
-        w->is_partitioned = !w->is_partitioned;
+        if (w->is_partitioned)
+            heal(w);
+        else
+            w->is_partitioned = true;
     } else if (draw < 95) {
         m->backed_up = m->count;
     } else if (draw < 96 && w->restores) {

@@ -4,6 +4,7 @@
 #include "common/request/call_report.h"
 #include "common/request/carry_msg.h"
 #include "replica/engine/core/internal.h"
+#include "replica/engine/core/peer_rules.h"
 #include "replica/engine/core/quota_export.h"
 #include "replica/history/carried_event.h"
 #include "tests/simulation/broken.h"
@@ -146,10 +147,13 @@ void machines_run(struct world *w, uint64_t ms)
 static void on_response(void *machine, uint64_t completion_id,
                         const struct msg_response *response)
 {
+    struct machine *m = machine;
+
     if (completion_id != 0)
-        ((struct machine *)machine)->status = response->status;
+        m->status = response->status;
     /* A record can expire while its response waits for the next run. */
-    else if (!status_has_number(response->status) && response->status != STATUS_UNKNOWN)
+    else if (!status_has_number(response->status) && response->status != STATUS_UNKNOWN &&
+             !core_is_behind(node_core(m->node)))
         broken("a request is %s", status_name(response->status));
 }
 
