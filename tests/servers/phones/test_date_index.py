@@ -102,6 +102,9 @@ class SingleNode(DatesTest):
         node.ctl("fsck")
         node.start()
         eventually(lambda: index_path(node).read_bytes() != intact[:-1], 30, "the index is rebuilt")
+        index_path(node).unlink()
+        self.pass_days(0, node)
+        eventually(index_path(node).exists, 30, "the running node rebuilds the index")
         backup = node.back_up("--history", "yes")
         with damaged(node.state, "unneeded"), damaged(backup, "unneeded"):
             self.assertEqual(self.statement(node), (0, 3))
