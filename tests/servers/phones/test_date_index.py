@@ -193,6 +193,20 @@ class Cluster(DatesTest):
             self.assertEqual(self.minutes(first), 3)
             self.assertEqual(self.minutes(first, "--since", "2037-11-02", "--until", "2037-11-03"), 3)
 
+    def test_an_old_month_has_the_calls_of_a_later_merge_and_its_later_corrections(self):
+        office, branch = self.machine("office").start(), self.machine("branch").start()
+        self.report(office, "c1", 1)
+        self.report(branch, "c2", 2, phone="910")
+        self.pass_days(70, office, mark="unneeded")
+        branch.join_cluster_of(office, "--merge")
+        self.pass_days(40, office, branch, mark="unneeded")
+        office.ctl("call", "--add", "--of", "911", "--id", "c3", "--answered", str((NOVEMBER + DAY) * 1000),
+                   "--seconds", "240", "--reason", "lost report")
+        self.pass_days(1, office, branch)
+        self.settle(office, branch)
+        self.assertEqual([self.minutes(node) for node in (office, branch)], [7, 7])
+        self.assertEqual([self.minutes(office, "--of", phone, "--stay", "this") for phone in ("910", "911")], [2, 4])
+
     def test_fetched_files_are_skipped_unless_they_have_a_late_report(self):
         source = self.machine("source").start()
         self.report(source, "c1", 1)
