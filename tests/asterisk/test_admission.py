@@ -38,6 +38,15 @@ class OnFreepbx(RulesTest):
             "payer=101, route=R, ruling=allowed", "payer=102, route=R, ruling=locked",
             f"payer=101, route=R, number={number}, ruling=offline"])
 
+    def test_a_call_that_is_charged_by_a_second_request_prints_the_same_line(self):
+        self.use(**RULES)
+        self.connects("101")
+        self.office.forwarded("101", number_on(0)).hang_up()
+        self.use(**RULES, TALLY_LIMIT_1="carrier=30")
+        self.connects("101")
+        self.assertRegex(self.rulings()[0], r"^payer=101, route=[\w#]+, ruling=allowed$")
+        self.assertEqual(self.rulings(), self.rulings()[:1] * 3)
+
     def test_a_refused_call_counts_toward_no_cap_and_holds_no_slot(self):
         self.use(**RULES)
         self.assertEqual([self.refusal(phone) for phone in ("201", "103")], [NO_MINUTES] * 2)
