@@ -34,7 +34,7 @@ unsigned doctor_country(const struct doctor *d)
 {
     if (d->status == NULL)
         return d->conf != NULL ? (unsigned)d->conf->country : 0;
-    return (unsigned)json_get_number(json_object_get(d->status, "settings"), "country");
+    return ctl_status_country(d->status);
 }
 
 /* Searches for a key that passes `test`. If that is NULL, it only sets *is_empty. Unlike
@@ -44,8 +44,7 @@ static bool find_key(struct doctor *d, const char *name,
                      bool *found)
 {
     const unsigned country = doctor_country(d);
-    json_t *page = NULL;
-    bool listed;
+    json_auto_t *page = NULL;
 
     *is_empty = true;
     *found = false;
@@ -54,8 +53,7 @@ static bool find_key(struct doctor *d, const char *name,
         const json_t *note;
         size_t i;
 
-        json_decref(page);
-        page = NULL;
+        json_decrefp(&page);
         (void)ctl_node_try_request(&d->ctl->node, request, CTL_TIMEOUT_MS, &page);
         json_array_foreach(json_object_get(page, "notes"), i, note)
         {
@@ -64,9 +62,7 @@ static bool find_key(struct doctor *d, const char *name,
                 *found || (test != NULL && test(json_get_text(note, "of", ""), country));
         }
     } while (!*found && (*is_empty || test != NULL) && json_get_true(page, "more"));
-    listed = json_is_array(json_object_get(page, "notes"));
-    json_decref(page);
-    return listed;
+    return json_is_array(json_object_get(page, "notes"));
 }
 
 bool doctor_can_list(struct doctor *d, const char *name)
@@ -105,15 +101,13 @@ bool doctor_list_may_have_local(struct doctor *d, const char *name)
 
 bool doctor_list_matches(struct doctor *d, const char *name, const char *number)
 {
-    json_t *request, *page = NULL;
-    bool found;
+    json_auto_t *page = NULL;
+    json_t *request;
 
     if (d->status == NULL)
         return false;
     request = listing_request("notes", name, NULL);
     json_object_set_new(request, "of", json_string(number));
     (void)ctl_node_try_request(&d->ctl->node, request, CTL_TIMEOUT_MS, &page);
-    found = json_array_size(json_object_get(page, "notes")) > 0;
-    json_decref(page);
-    return found;
+    return json_array_size(json_object_get(page, "notes")) > 0;
 }

@@ -177,7 +177,7 @@ static void check_limits(struct doctor *d, const char *globals, bool has_context
 static void check_own_emergency_routes(struct doctor *d, struct dialplan_console *console,
                                        const json_t *entries, bool has_rules)
 {
-    json_t *reported = json_object();
+    json_auto_t *reported = json_object();
     bool warned = emergency_check_listed(d, console, entries, reported);
 
     if (has_rules)
@@ -188,7 +188,6 @@ static void check_own_emergency_routes(struct doctor *d, struct dialplan_console
     emergency_check_trunks(d, console);
     if (has_rules)
         bypasses_check_unruled(d, console, entries);
-    json_decref(reported);
 }
 
 static void check_emergency(struct doctor *d, struct dialplan_console *console,

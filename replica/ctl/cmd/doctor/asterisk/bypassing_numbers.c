@@ -75,7 +75,7 @@ static bool is_same_number(const char *a, const char *b, unsigned country)
 static void check_paths(struct path *path, bool (*check)(struct path *))
 {
     const struct route_table *table = path->table;
-    json_t *warned = json_object();
+    json_auto_t *warned = json_object();
 
     for (size_t i = 0; i < table->count; i++) {
         const struct route_pattern *p = path->p = &table->patterns[i];
@@ -92,7 +92,6 @@ static void check_paths(struct path *path, bool (*check)(struct path *))
                 json_object_set_new(warned, path->route, json_true());
         }
     }
-    json_decref(warned);
 }
 
 /* ---- barred numbers ---- */

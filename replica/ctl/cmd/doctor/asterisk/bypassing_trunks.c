@@ -89,7 +89,7 @@ static void warn_of_devices(struct doctor *d, const struct freepbx_trunk *trunk,
 void bypasses_check_trunks(struct doctor *d, const struct route_table *table,
                            const char *devices)
 {
-    json_t *named = json_object();
+    json_auto_t *named = json_object();
 
     for (const char *at = table->globals; (at = doctor_after_prefix(at, "OUT_")) != NULL;
          at = next_line(at)) {
@@ -109,5 +109,4 @@ void bypasses_check_trunks(struct doctor *d, const struct route_table *table,
         if (use.outside || !use.any)
             warn_of_devices(d, &trunk, devices, named);
     }
-    json_decref(named);
 }

@@ -41,7 +41,8 @@ static bool check_context(struct doctor *d, struct dialplan_console *console,
                           const char *context, json_t *others, enum call_fate least,
                           const json_t *reported, bool *has_phones)
 {
-    json_t *included = dialplan_includes(console, context), *own = json_object(), *unused;
+    json_auto_t *included = dialplan_includes(console, context), *own = json_object();
+    json_t *unused;
     struct emergency_call worst = {.fate = CALL_MARKED};
     bool is_outbound = false, one_works = false, has_own, warns;
     char sample[DIAL_NUMBER_SIZE];
@@ -76,8 +77,6 @@ static bool check_context(struct doctor *d, struct dialplan_console *console,
     warns = worst.fate != CALL_MARKED && (has_own || !one_works) && !console->failed;
     if (warns)
         report(d, context, worst_number, &worst);
-    json_decref(included);
-    json_decref(own);
     *has_phones |=
         worst.fate != CALL_MARKED || (one_works && (others != NULL || is_outbound));
     return warns;
@@ -87,7 +86,7 @@ bool emergency_check_reach(struct doctor *d, struct dialplan_console *console,
                            const json_t *entries, const json_t *reported)
 {
     const struct listing all = dialplan_read_all(console);
-    json_t *numbers = json_object();
+    json_auto_t *numbers = json_object();
     char name[DIALPLAN_NAME_SIZE];
     bool has_phones = json_object_size(reported) > 0, warned = false;
 
@@ -102,6 +101,5 @@ bool emergency_check_reach(struct doctor *d, struct dialplan_console *console,
             warned |= check_context(d, console, name, is_entry ? numbers : NULL, least,
                                     json_object_get(reported, name), &has_phones);
         }
-    json_decref(numbers);
     return warned;
 }

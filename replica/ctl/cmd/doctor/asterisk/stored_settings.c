@@ -51,9 +51,9 @@ void stored_settings_check(struct doctor *d, const struct slice value[RULES_SETT
 {
     /* A node that is still catching up cannot list notes. The check "serving" reports that, and
      * the listing would print a second error beside doctor's output. */
-    json_t *stored = doctor_can_list(d, phone_note_names[PHONE_NOTE_LOCK])
-                         ? ctl_list_phone_settings(d->ctl)
-                         : NULL;
+    json_auto_t *stored = doctor_can_list(d, phone_note_names[PHONE_NOTE_LOCK])
+                              ? ctl_list_phone_settings(d->ctl)
+                              : NULL;
 
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         const struct stored_kind *kind = &kinds[i];
@@ -63,5 +63,4 @@ void stored_settings_check(struct doctor *d, const struct slice value[RULES_SETT
         else if (!has_rules)
             warn_if_stored(d, stored, kind, no_rule);
     }
-    json_decref(stored);
 }

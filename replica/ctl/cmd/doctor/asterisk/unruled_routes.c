@@ -121,7 +121,8 @@ static void warn_if_unruled(struct search *s, const struct emergency_call *call)
  * phones: a trunk's context has no rules or emergency route, and may pass calls on to another PBX. */
 static bool trace_patterns(struct search *s, const char *context, bool warns)
 {
-    json_t *included = dialplan_includes(s->console, context), *routed = json_object();
+    json_auto_t *included = dialplan_includes(s->console, context),
+                *routed = json_object();
     char number[DIAL_NUMBER_SIZE];
     bool has_phones = false;
     const char *name;
@@ -144,8 +145,6 @@ static bool trace_patterns(struct search *s, const char *context, bool warns)
         }
     }
     has_phones |= json_object_size(routed) > 0;
-    json_decref(routed);
-    json_decref(included);
     return has_phones;
 }
 
