@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/oom.h"
 #include "replica/ctl/cmd/verify/number_ranges.h"
 #include "replica/engine/block/block.h"
 #include "replica/engine/block/streams.h"
@@ -18,8 +19,8 @@ struct counter {
 
 struct scan {
     /* Called for each operation in a log block, unless the block's format is too old to
-     * record numbers issued through etcd. Returns false if out of memory. */
-    bool (*on_op)(struct scan *scan, const struct block *block, const struct op *op);
+     * record numbers issued through etcd. */
+    void (*on_op)(struct scan *scan, const struct block *block, const struct op *op);
     /* Called where the log records the install of a peer's snapshot; `after` is the
      * position just past that record. Returns false to stop the scan. */
     bool (*on_snapshot)(struct scan *scan, const struct wal_mark *after);
@@ -45,8 +46,7 @@ static enum err scan_block(struct scan *scan, const struct wal_frame *frame)
         return err;
     cursor = block_ops(&block);
     while (block_next_op(&cursor, &op))
-        if (!scan->on_op(scan, &block, &op))
-            return ERR_MEMORY;
+        scan->on_op(scan, &block, &op);
     return ERR_OK;
 }
 
@@ -126,32 +126,26 @@ static struct counter *find_or_add_counter(struct scan *scan, const struct op *o
     HASH_FIND(hh, scan->counters, name, sizeof name, counter);
     if (counter != NULL)
         return counter;
-    counter = calloc(1, sizeof *counter);
-    if (counter == NULL)
-        return NULL;
+    counter = oom_checked(calloc(1, sizeof *counter));
     memcpy(counter->name, name, sizeof name);
     counter->id = HASH_COUNT(scan->counters);
     HASH_ADD(hh, scan->counters, name, sizeof counter->name, counter);
-    if (counter->hh.tbl != NULL)
-        return counter;
-    free(counter);
-    return NULL;
+    oom_check(counter->hh.tbl != NULL);
+    return counter;
 }
 
-static bool add_move(struct scan *scan, const struct block *block, const struct op *op)
+static void add_move(struct scan *scan, const struct block *block, const struct op *op)
 {
     const struct move move = move_of(op);
-    const struct counter *counter;
 
     (void)block;
     if (op_is_count(op) && op->value < 0)
         scan->report->taken_back += (uint64_t)-op->value;
     if (move.from == move.to)
-        return true;
+        return;
     if (move.from < move.to)
         scan->report->checked += (uint64_t)move.to - (uint64_t)move.from;
-    counter = find_or_add_counter(scan, op);
-    return counter != NULL && ranges_add(&scan->issued, counter->id, move.from, move.to);
+    ranges_add(&scan->issued, find_or_add_counter(scan, op)->id, move.from, move.to);
 }
 
 /* Returns true if a counter issued the same number twice since the log position
@@ -182,7 +176,7 @@ static bool restart_after_snapshot(struct scan *scan, const struct wal_mark *aft
 
 /* Remembers the last two log blocks that issued the duplicate number, except where a
  * later decrement of the counter freed the number for reuse. */
-static bool track_issuers(struct scan *scan, const struct block *block,
+static void track_issuers(struct scan *scan, const struct block *block,
                           const struct op *op)
 {
     const struct move move = move_of(op);
@@ -190,14 +184,13 @@ static bool track_issuers(struct scan *scan, const struct block *block,
 
     if (strlen(report->counter) != op->key_len ||
         memcmp(report->counter, op->key, op->key_len) != 0)
-        return true;
+        return;
     if (move.from < report->number && report->number <= move.to) {
         report->blocks[0] = report->blocks[1];
         report->blocks[1] = (struct position){block->stream, block->number};
     } else if (move.to < report->number && report->number <= move.from) {
         report->blocks[1] = report->blocks[0];
     }
-    return true;
 }
 
 static bool stop_at_snapshot(struct scan *scan, const struct wal_mark *after)

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "common/base/oom.h"
+
 enum { CAPACITY_MIN = 4096 };
 
 static int compare_ends(const void *a, const void *b)
@@ -34,29 +36,21 @@ static void merge_ends(struct ranges *r)
 
 /* Compacts the array, and doubles it unless that freed more than half. Keeping half of it
  * free bounds the total cost of sorting at O(n log n). */
-static bool ensure_capacity(struct ranges *r)
+static void ensure_capacity(struct ranges *r)
 {
-    size_t capacity = r->capacity == 0 ? CAPACITY_MIN : 2 * r->capacity;
-    struct ranges_endpoint *ends;
-
     merge_ends(r);
     if (r->count < r->capacity / 2)
-        return true;
-    ends = reallocarray(r->ends, capacity, sizeof *ends);
-    if (ends == NULL)
-        return false;
-    r->ends = ends;
-    r->capacity = capacity;
-    return true;
+        return;
+    r->capacity = r->capacity == 0 ? CAPACITY_MIN : 2 * r->capacity;
+    r->ends = oom_checked(reallocarray(r->ends, r->capacity, sizeof *r->ends));
 }
 
-bool ranges_add(struct ranges *r, uint64_t counter, int64_t from, int64_t to)
+void ranges_add(struct ranges *r, uint64_t counter, int64_t from, int64_t to)
 {
-    if (r->count + 2 > r->capacity && !ensure_capacity(r))
-        return false;
+    if (r->count + 2 > r->capacity)
+        ensure_capacity(r);
     r->ends[r->count++] = (struct ranges_endpoint){counter, from, 1};
     r->ends[r->count++] = (struct ranges_endpoint){counter, to, -1};
-    return true;
 }
 
 bool ranges_find_duplicate(struct ranges *r, uint64_t *counter, int64_t *number)

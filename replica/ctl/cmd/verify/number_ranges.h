@@ -30,8 +30,8 @@ struct ranges {
 
 /* Records that a counter's total moved from `from` to `to`, which issues the numbers in
  * between or, if downward, takes them back. `counter` is any id that the caller chooses
- * for the counter. Returns false if out of memory. */
-bool ranges_add(struct ranges *r, uint64_t counter, int64_t from, int64_t to);
+ * for the counter. */
+void ranges_add(struct ranges *r, uint64_t counter, int64_t from, int64_t to);
 /* Returns true if a number was issued twice. *counter and *number then identify the
  * lowest duplicate of the counter with the lowest id. */
 bool ranges_find_duplicate(struct ranges *r, uint64_t *counter, int64_t *number);

@@ -19,7 +19,7 @@ TestSuite(ranges, .fini = tear_down);
 
 static void claim(uint64_t counter_id, int64_t from, int64_t to)
 {
-    cr_assert(ranges_add(&ranges, counter_id, from, to));
+    ranges_add(&ranges, counter_id, from, to);
 }
 
 static bool find_duplicate(void)
