@@ -125,7 +125,8 @@ bool survey_is_comment(const struct csv_row *row, char separator, bool phones)
     return phones || slice_has_any(first, " ");
 }
 
-bool survey_next(const struct survey *s, struct lines *lines, struct csv_row *row)
+/* Reads the next row that is neither malformed nor a comment. */
+static bool next_row(const struct survey *s, struct lines *lines, struct csv_row *row)
 {
     while (csv_next(lines, s->separator, row))
         if (row->error == NULL && !survey_is_comment(row, s->separator, s->phones))
@@ -233,7 +234,7 @@ static void count_rows(struct survey *s, size_t limit)
 
     memset(s->column, 0, sizeof s->column);
     s->sample_count = s->filled = 0;
-    for (s->rows = 0; s->rows < limit && survey_next(s, &lines, &row); s->rows++) {
+    for (s->rows = 0; s->rows < limit && next_row(s, &lines, &row); s->rows++) {
         if (s->sample_count < SURVEY_SAMPLE_ROWS &&
             (size_t)(before.at - s->data.at) >= s->sample_count * step)
             s->sample[s->sample_count++] = before;
@@ -260,23 +261,11 @@ static void count_rows(struct survey *s, size_t limit)
         s->filled += s->column[i].filled > 0;
 }
 
-void survey_begin(struct survey *s, struct lines lines,
-                  const struct import_options *options)
-{
-    const struct survey_column *first;
-
-    *s = (struct survey){
-        .options = options, .separator = detect_separator(lines), .data = lines};
-    count_rows(s, SAMPLE_ROWS);
-    first = &s->column[s->first];
-    s->phones = survey_is_most(first->phones, first->filled - first->comments);
-}
-
 bool survey_sample(const struct survey *s, size_t n, struct csv_row *row)
 {
     struct lines lines = s->sample[min_u64(n, SURVEY_SAMPLE_ROWS - 1)];
 
-    return n < s->sample_count && survey_next(s, &lines, row);
+    return n < s->sample_count && next_row(s, &lines, row);
 }
 
 const char *survey_example(const struct survey *s, size_t column, bool for_question)
@@ -495,7 +484,7 @@ static bool is_heading(const struct csv_row *row)
 /* Reads the next row as a header, in which a title may be wrapped. */
 static bool next_titles(const struct survey *s, struct lines *lines, struct csv_row *row)
 {
-    if (!survey_next(s, lines, row))
+    if (!next_row(s, lines, row))
         return false;
     for (size_t i = 0; i < row->used; i++)
         csv_join_lines(row, row->cell[i]);
@@ -599,18 +588,16 @@ static void find_header(struct survey *s)
     s->is_header_doubtful = best == 1;
 }
 
-void survey_take_header(struct survey *s)
+void survey_table(struct survey *s, struct lines lines,
+                  const struct import_options *options)
 {
-    struct lines lines = s->data;
-    struct csv_row row;
+    const struct survey_column *first;
 
-    if (survey_next(s, &lines, &row) && !has_number(s, &row))
-        set_header(s, s->data);
+    *s = (struct survey){
+        .options = options, .separator = detect_separator(lines), .data = lines};
     count_rows(s, SAMPLE_ROWS);
-}
-
-void survey_list(struct survey *s)
-{
+    first = &s->column[s->first];
+    s->phones = survey_is_most(first->phones, first->filled - first->comments);
     find_header(s);
     count_rows(s, SIZE_MAX);
 }

@@ -61,13 +61,9 @@ struct survey {
 /* Returns true if `part` is at least half of `all`, and not 0. */
 bool survey_is_most(size_t part, size_t all);
 
-/* Finds the separator, and surveys the start of the text as if it had no header. */
-void survey_begin(struct survey *s, struct lines lines,
+/* Finds the separator, the header and the headings above it, and surveys all rows below them. */
+void survey_table(struct survey *s, struct lines lines,
                   const struct import_options *options);
-/* Makes the first row the header if it has no number.  */
-void survey_take_header(struct survey *s);
-/* Finds the header and the headings of a list of notes, and surveys all rows below them. */
-void survey_list(struct survey *s);
 /* Surveys all rows of `lines` again, without a header. */
 void survey_drop_header(struct survey *s, struct lines lines);
 /* Reads the nth of a few rows that are spread over the file. Returns false past the last. */
@@ -75,8 +71,6 @@ bool survey_sample(const struct survey *s, size_t n, struct csv_row *row);
 /* Returns a column's example. In a question, a table without a header gets two, since its first
  * row may consist of unknown titles. */
 const char *survey_example(const struct survey *s, size_t column, bool for_question);
-/* Reads the next row that is neither malformed nor a comment. */
-bool survey_next(const struct survey *s, struct lines *lines, struct csv_row *row);
 /* Returns true for the comments that lines_next() cannot tell from data: "; text" unless
  * semicolons separate the cells, and "#text" or "//text" in a list of phone numbers. */
 bool survey_is_comment(const struct csv_row *row, char separator, bool phones);

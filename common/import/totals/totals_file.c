@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/request/key_shape.h"
 #include "common/text/decimal.h"
 
 enum { EXCERPT_MAX = 40 }; /* maximum bytes of input quoted in an error message */
@@ -348,56 +349,20 @@ static bool may_be_swapped(const struct survey *s, size_t name, size_t total)
            survey_is_most(s->column[name].numbers, s->column[name].filled);
 }
 
-/* Skips a few lines of one cell, such as a sheet's title, if a header follows them. */
-static void skip_headings(struct totals_file *t, struct survey *s)
-{
-    enum { HEADINGS_MAX = 3 };
-    struct lines lines = t->lines, before = lines;
-    size_t headings = 0;
-    struct csv_row row;
-    bool has_total = false;
-
-    for (;; before = lines) {
-        if (headings > HEADINGS_MAX || !survey_next(s, &lines, &row))
-            return;
-        if (row.filled > 1)
-            break;
-        headings++;
-    }
-    for (size_t i = 0; i < row.used; i++)
-        has_total |= column_titles_is_total(row.cell[i]);
-    if (headings > 0 && has_total && !slice_has_any(row.raw, SLICE_DIGITS)) {
-        t->lines = before;
-        survey_begin(s, before, s->options);
-    }
-}
-
-/* Skips the header of the plain format. */
+/* Skips a header that the survey has not found. In the plain format, spaces may separate its titles.
+ * In columns that options name, they may be any text, such as "Votes 2026". */
 static void skip_header(struct totals_file *t)
 {
-    struct lines ahead = t->lines;
-    struct slice line;
+    const struct lines start = t->lines;
+    struct cells cells;
 
-    if (lines_next(&ahead, &line) && !split_line(line).is_astdb &&
-        column_titles_is_total(split_line(line).total)) {
-        t->lines = ahead;
-        t->header_line = ahead.number;
-    }
-}
-
-/* Refuses a file that has no two columns for the names and the totals. */
-static bool refuse_columns(const struct import_options *options,
-                           struct import_refusal *refusal)
-{
-    if (options->key != NULL && options->value != NULL)
-        return import_refuse(refusal,
-                             "one column cannot hold both the names and the totals");
-    if (options->key != NULL)
-        return import_refuse(refusal, "choose the column of totals with --value-column");
-    return import_refuse(refusal, "choose the column of names with --key-column%s",
-                         options->value == NULL
-                             ? ", and another with the totals with --value-column"
-                             : "");
+    if (next_cells(t, &cells) && !cells.is_astdb &&
+        (t->is_table ? t->row.error == NULL && !key_shape_is_number(cells.name) &&
+                           !key_shape_is_number(cells.total)
+                     : column_titles_is_total(cells.total)))
+        t->header_line = t->lines.number;
+    else
+        t->lines = start;
 }
 
 /* Leaves t->is_table false for the plain format: a name and then a total on each line. */
@@ -408,30 +373,31 @@ static bool choose_columns(struct totals_file *t, const struct import_options *o
     struct column_list name, total;
     struct survey *s = &t->survey;
 
-    survey_begin(s, t->lines, options);
-    skip_headings(t, s);
-    survey_take_header(s);
+    survey_table(s, t->lines, options);
     refusal->table = s;
     if (!survey_resolve(s, "key-column", options->key, 1, &name, refusal) ||
         !survey_resolve(s, "value-column", options->value, 1, &total, refusal))
         return false;
     find_best(s, rank_as_total, name.at[0], &total);
-    if (!has_option && (total.count == 0 || s->header.filled < 2 || is_plain(s))) {
-        skip_header(t);
+    if (!has_option && (total.count == 0 || s->header.filled < 2))
         return true;
-    }
+    t->lines = s->data;
+    t->header_line = s->header.line;
+    if (!has_option && is_plain(s))
+        return true;
     find_best(s, rank_as_name, total.at[0], &name);
     if (!has_option && total.count == 1 && name.count == 1 &&
         may_be_swapped(s, name.at[0], total.at[0]))
         total.at[total.count++] = name.at[0];
     if (total.count > 1)
         return survey_ask(refusal, "value-column", "totals", &total);
-    if (total.count == 0 || name.count == 0 || name.at[0] == total.at[0])
-        return refuse_columns(options, refusal);
-    if (name.count > 1)
+    if (total.count == 0)
+        return import_refuse(refusal, "choose the column of totals with --value-column");
+    if (name.count != 1)
         return survey_ask(refusal, "key-column", "names", &name);
-    t->lines = s->data;
-    t->header_line = s->header.line;
+    if (name.at[0] == total.at[0])
+        return import_refuse(refusal,
+                             "one column cannot hold both the names and the totals");
     t->is_table = true;
     t->name_column = name.at[0];
     t->total_column = total.at[0];
@@ -459,6 +425,8 @@ bool totals_file_init(struct totals_file *t, const char *text, size_t len,
     *t = (struct totals_file){.lines = lines_of(text, len)};
     if (!choose_columns(t, options, refusal))
         return false;
+    if (t->header_line == 0)
+        skip_header(t);
     sum_all_rows(t);
     return true;
 }

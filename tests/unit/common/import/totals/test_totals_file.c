@@ -160,6 +160,16 @@ Test(totals_file, titles_or_options_choose_the_columns)
     expect_rows("7,x,a\n", "1 a 7|");
 }
 
+Test(totals_file, headings_above_the_header_are_skipped_as_in_a_list)
+{
+    expect_rows("Counters\nname,total\na,7\n", "3 a 7|");
+    expect_rows("Acme\nBerlin\nCounters\nYear end\nAs of,2026\nid,name,total\n1,a,7\n",
+                "7 a 7|");
+    options.value = "2";
+    expect_rows("Counter,Votes 2026\na,7\n", "2 a 7|");
+    expect_rows("a,7\nb,8\n", "1 a 7|2 b 8|");
+}
+
 Test(totals_file, totals_before_names_that_are_numbers_need_a_second_title)
 {
     expect_rows("Counter,Votes 2026\n201,7\n",
