@@ -22,7 +22,8 @@ struct property {
     struct slice value; /* still folded and encoded */
     struct slice charset;
     bool quoted_printable, base64;
-    bool keeps_fold; /* the space that starts a further line is part of the value */
+    bool keeps_fold;   /* the space that starts a further line is part of the value */
+    bool starts_agent; /* in version 2.1, a whole card may follow the property AGENT */
 };
 
 struct value {
@@ -80,8 +81,16 @@ static void split_property(struct slice text, struct property *p)
     p->value = slice_from(text, colon + (colon < text.len));
 }
 
+static bool is_delimiter(const struct property *p, const char *name)
+{
+    return slice_equals(p->name, name) &&
+           slice_starts_with(slice_trim(p->value), "VCARD");
+}
+
+/* Replaces *p, which is the previous property or all zero, with the next one. */
 static bool read_property(struct reader *r, struct property *p)
 {
+    const bool follows_agent = slice_equals(p->name, "AGENT") && p->value.len == 0;
     struct slice text, last;
 
     if (r->lines.at == r->lines.end)
@@ -96,13 +105,8 @@ static bool read_property(struct reader *r, struct property *p)
     if (slice_equals(p->name, "VERSION"))
         r->is_2_1 = slice_equals(slice_trim(p->value), "2.1");
     p->keeps_fold = r->is_2_1;
+    p->starts_agent = follows_agent && is_delimiter(p, "BEGIN");
     return true;
-}
-
-static bool is_delimiter(const struct property *p, const char *name)
-{
-    return slice_equals(p->name, name) &&
-           slice_starts_with(slice_trim(p->value), "VCARD");
 }
 
 /* ---- values ---- */
@@ -213,18 +217,6 @@ static void add_component(struct value *name, struct slice text, int wanted)
 
 /* ---- cards ---- */
 
-/* In version 2.1, a whole card may follow the property AGENT. Reads the next property, and
- * sets *is_agent if it starts such a card. */
-static bool read_own_property(struct reader *r, struct property *p, bool *is_agent)
-{
-    const bool follows_agent = slice_equals(p->name, "AGENT") && p->value.len == 0;
-
-    if (!read_property(r, p))
-        return false;
-    *is_agent = follows_agent && is_delimiter(p, "BEGIN");
-    return true;
-}
-
 /* Reads to the end of a card, and finds its name: FN, or else N, or else ORG. Returns
  * false if the file ends first. */
 static bool read_card(struct reader *r, struct value *name)
@@ -232,11 +224,11 @@ static bool read_card(struct reader *r, struct value *name)
     enum { FAMILY, GIVEN, MIDDLE };
     struct value full, parts, company, raw;
     struct property p = {.line = 0};
-    bool is_agent, in_agent = false;
+    bool in_agent = false;
 
     full.len = parts.len = company.len = 0;
-    while (read_own_property(r, &p, &is_agent)) {
-        if (in_agent ? !is_delimiter(&p, "BEGIN") : is_agent) {
+    while (read_property(r, &p)) {
+        if (in_agent ? !is_delimiter(&p, "BEGIN") : p.starts_agent) {
             in_agent = !is_delimiter(&p, "END");
             continue;
         }
@@ -297,7 +289,7 @@ static bool has_only_utf8(struct lines lines)
     const struct reader as_utf8 = {.is_utf8 = true,
                                    .encoding = {"utf-8", strlen("utf-8")}};
     struct reader r = {.lines = lines};
-    struct property p;
+    struct property p = {.line = 0};
     struct value raw;
 
     while (read_property(&r, &p))
@@ -324,16 +316,15 @@ const char *vcard_to_csv(struct slice text, struct slice encoding,
     struct value owner = {.len = 0}, agent = {.len = 0}, *name = &owner, raw;
     struct property p = {.line = 0};
     size_t line = 1;
-    bool is_agent;
 
     r.is_utf8 = has_only_utf8(r.lines);
     text_buffer_add(csv, header, strlen(header));
-    while (read_own_property(&r, &p, &is_agent)) {
+    while (read_property(&r, &p)) {
         struct reader ahead = r;
         struct slice number;
 
         if (is_delimiter(&p, "BEGIN")) {
-            name = is_agent ? &agent : &owner;
+            name = p.starts_agent ? &agent : &owner;
             if (!read_card(&ahead, name))
                 return "a truncated vCard file: its last contact lacks END:VCARD";
         }

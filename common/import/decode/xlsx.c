@@ -112,9 +112,8 @@ static void find_sheets(struct workbook *book)
     char links[PATH_SIZE + PATH_SIZE + sizeof package_links];
     const char *slash;
 
-    if (xml_archive_has(&book->archive, package_links))
-        xml_archive_parse(&book->archive, package_links,
-                          &(struct xml_handlers){.start = on_package_link}, book);
+    xml_archive_parse(&book->archive, package_links,
+                      &(struct xml_handlers){on_package_link, .is_optional = true}, book);
     if (strstr(book->path, ".xml") == NULL)
         return;
     xml_archive_parse(&book->archive, book->path,
@@ -145,19 +144,13 @@ static size_t find_choice(const struct xlsx_sheets *sheets, const char *choice)
     return i;
 }
 
-static const char *if_present(const struct workbook *book, const char *path)
-{
-    return *path != '\0' && xml_archive_has(&book->archive, path) ? path : NULL;
-}
-
 static void convert_sheet(struct workbook *book, const char *choice,
                           struct text_buffer *csv)
 {
     struct xlsx_sheets *sheets = book->sheets;
     const size_t wanted = choice != NULL ? find_choice(sheets, choice) : 0;
     struct xlsx_sheet_reader *reader =
-        xlsx_sheet_open(&book->archive, if_present(book, book->strings),
-                        if_present(book, book->styles), book->from_1904);
+        xlsx_sheet_open(&book->archive, book->strings, book->styles, book->from_1904);
 
     for (size_t i = 0; reader != NULL && i < sheets->count && csv->len == 0; i++)
         if (sheets->at[i].path[0] != '\0' &&

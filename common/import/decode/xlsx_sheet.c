@@ -324,8 +324,9 @@ struct xlsx_sheet_reader *xlsx_sheet_open(struct xml_archive *archive,
                                           bool from_1904)
 {
     static const struct xml_handlers on_strings = {on_string_start, on_string_end,
-                                                   on_text},
-                                     on_styles = {on_style_start, on_style_end, NULL};
+                                                   on_text, true},
+                                     on_styles = {on_style_start, on_style_end, NULL,
+                                                  true};
     struct xlsx_sheet_reader *r = calloc(1, sizeof *r);
 
     if (r == NULL) {
@@ -335,17 +336,16 @@ struct xlsx_sheet_reader *xlsx_sheet_open(struct xml_archive *archive,
     r->archive = archive;
     r->from_1904 = from_1904;
     r->strings.bytes.max = r->styles.bytes.max = XML_ARCHIVE_UNPACKED_MAX;
-    if (strings != NULL)
-        xml_archive_parse(archive, strings, &on_strings, r);
-    if (styles != NULL)
-        xml_archive_parse(archive, styles, &on_styles, r);
+    xml_archive_parse(archive, strings, &on_strings, r);
+    xml_archive_parse(archive, styles, &on_styles, r);
     return r;
 }
 
 void xlsx_sheet_read(struct xlsx_sheet_reader *r, const char *path,
                      struct text_buffer *csv)
 {
-    static const struct xml_handlers handlers = {on_sheet_start, on_sheet_end, on_text};
+    static const struct xml_handlers handlers = {on_sheet_start, on_sheet_end, on_text,
+                                                 false};
     struct text_buffer rows = {.max = XML_ARCHIVE_UNPACKED_MAX};
 
     r->csv = &rows;

@@ -8,7 +8,7 @@
 /* Holds the strings and number formats that a workbook's sheets share. */
 struct xlsx_sheet_reader;
 
-/* The paths of the two shared files may be NULL. Returns NULL if out of memory. All errors
+/* The two shared files may be missing. Returns NULL if out of memory. All errors
  * are reported in archive->error. */
 struct xlsx_sheet_reader *xlsx_sheet_open(struct xml_archive *archive,
                                           const char *strings, const char *styles,

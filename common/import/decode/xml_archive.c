@@ -141,12 +141,6 @@ void xml_archive_open(struct xml_archive *archive, struct slice bytes)
     }
 }
 
-bool xml_archive_has(const struct xml_archive *archive, const char *path)
-{
-    return archive->zip != NULL &&
-           zip_name_locate(archive->zip, path, ZIP_FL_NOCASE) >= 0;
-}
-
 void xml_archive_parse(struct xml_archive *archive, const char *path,
                        const struct xml_handlers *handlers, void *arg)
 {
@@ -159,7 +153,7 @@ void xml_archive_parse(struct xml_archive *archive, const char *path,
     if (archive->error != NULL)
         return;
     if (zip_stat(archive->zip, path, ZIP_FL_NOCASE, &entry) != 0) {
-        archive->error = xml_archive_damaged;
+        archive->error = handlers->is_optional ? NULL : xml_archive_damaged;
         return;
     }
     if (entry.size > XML_ARCHIVE_UNPACKED_MAX - archive->unpacked) {

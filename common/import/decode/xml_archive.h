@@ -25,12 +25,12 @@ struct xml_handlers {
     void (*start)(void *arg, const char *name, const char **attributes);
     void (*end)(void *arg, const char *name);
     void (*text)(void *arg, struct slice text);
+    bool is_optional; /* a missing file does not count as damage */
 };
 
 /* `bytes` must remain valid until xml_archive_close(), which is due even after an error. */
 void xml_archive_open(struct xml_archive *archive, struct slice bytes);
-bool xml_archive_has(const struct xml_archive *archive, const char *path);
-/* Does nothing after an error. A missing file counts as damage. */
+/* Does nothing after an error. */
 void xml_archive_parse(struct xml_archive *archive, const char *path,
                        const struct xml_handlers *handlers, void *arg);
 void xml_archive_close(struct xml_archive *archive);
