@@ -36,16 +36,15 @@ static const char sum_words[] =
     "\320\222\321\201\320\265\320\263\320\276 \316\243 \342\210\221 "
     "\345\220\210\350\256\241 \346\200\273\350\256\241 \345\220\210\350\250\210 \347\267\217\350\250\210";
 
-/* A listed word that ends in a star stands for all words that start with it. */
-static bool has_word(const char *words, const char *word, size_t len)
+bool column_titles_is_one_of(struct slice text, const char *words)
 {
-    size_t known_len;
+    size_t len;
 
-    for (const char *at = words; *at != '\0'; at += known_len + (at[known_len] == ' ')) {
-        known_len = strcspn(at, " ");
-        if (at[known_len - 1] == '*'
-                ? len >= known_len - 1 && strncasecmp(at, word, known_len - 1) == 0
-                : known_len == len && strncasecmp(at, word, len) == 0)
+    for (const char *at = words; *at != '\0'; at += len + (at[len] == ' ')) {
+        len = strcspn(at, " ");
+        if (at[len - 1] == '*'
+                ? text.len >= len - 1 && strncasecmp(at, text.at, len - 1) == 0
+                : len == text.len && strncasecmp(at, text.at, len) == 0)
             return true;
     }
     return false;
@@ -68,7 +67,7 @@ static struct slice take_word(struct slice *text)
 bool column_titles_has_word(struct slice text, const char *words)
 {
     for (struct slice word; (word = take_word(&text)).len > 0;)
-        if (has_word(words, word.at, word.len))
+        if (column_titles_is_one_of(word, words))
             return true;
     return false;
 }
@@ -83,14 +82,9 @@ bool column_titles_is_total(struct slice cell)
 
 bool column_titles_is_sum_label(struct slice cell)
 {
-    if (cell.len == 0 || has_word(sum_words, cell.at, cell.len))
+    if (cell.len == 0 || column_titles_is_one_of(cell, sum_words))
         return true;
     return !name_valid(cell.at, cell.len) && column_titles_has_word(cell, sum_words);
-}
-
-bool column_titles_is_any_number(struct slice cell)
-{
-    return has_word("number numbers nummer numero numéro número", cell.at, cell.len);
 }
 
 /* Each title is in lower case, and has a bar on either side. */

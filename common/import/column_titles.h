@@ -26,9 +26,6 @@ enum column_title {
 /* A title is known only as a whole, apart from case and punctuation: "Manager name" is not. */
 enum column_title column_titles_classify(struct slice cell);
 
-/* Returns true for a title such as "Number", which may also stand over accounts or vouchers. */
-bool column_titles_is_any_number(struct slice cell);
-
 /* Returns true if `cell` is the title of a column of totals: it contains a known word and
  * no digit. */
 bool column_titles_is_total(struct slice cell);
@@ -37,7 +34,9 @@ bool column_titles_is_total(struct slice cell);
  * it is a known word. */
 bool column_titles_is_sum_label(struct slice cell);
 
-/* Returns true if any word of `text` is in the space-separated list `words`. */
+/* These look for all of `text`, or for any of its words, in the space-separated list `words`. A listed
+ * word that ends in a star stands for all words that start with it. */
+bool column_titles_is_one_of(struct slice text, const char *words);
 bool column_titles_has_word(struct slice text, const char *words);
 
 #endif

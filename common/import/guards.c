@@ -164,8 +164,7 @@ bool guards_check_deletions(struct importer *im)
             "--replace would delete %zu of %zu notes, but --max-delete is %s. "
             "Check that the file is complete, or raise the limit",
             lost, stored, option);
-    if (!may_be_error_page(im, stored, lost) ||
-        (option != NULL && strcmp(option, "100%") == 0))
+    if (!may_be_error_page(im, stored, lost) || import_option_is(option, "100%"))
         return true;
     import_refuse(
         &im->refusal,

@@ -1,7 +1,6 @@
 #include "common/import/import_line.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "common/conf/datetime.h"
 #include "common/request/key.h"
@@ -55,21 +54,22 @@ bool import_line_make_request(const struct notes_file *source, struct import_lin
     return false;
 }
 
-/* The node normalizes a new key that looks like a phone number, unless it comes from an export. */
+/* The node normalizes a new key that looks like a phone number, unless it comes from an export.
+ * Unlike "Phone", a title such as "Number" may also stand over accounts or vouchers. */
 static void keep_key_as_is(const struct notes_file *source, struct import_line *l)
 {
-    const char *prepend = source->options->prepend;
     const enum key_fate fate = key_fate_of(&l->request);
 
     if (fate == KEY_UNCHANGED ||
         (source->columns.key_title == TITLE_PHONE &&
-         !column_titles_is_any_number(
-             csv_cell(&source->survey->header, source->columns.key.at[0]))) ||
+         !column_titles_is_one_of(
+             csv_cell(&source->survey->header, source->columns.key.at[0]),
+             "number numbers nummer numero numéro número")) ||
         notes_file_is_stored(source, l->row.of))
         return;
     if (fate == KEY_NORMALIZED || source->options->over_http)
         l->row.finding = FINDING_NORMALIZED;
-    else if (fate == KEY_KEEPABLE || (prepend != NULL && strcmp(prepend, "none") == 0))
+    else if (fate == KEY_KEEPABLE || import_option_is(source->options->prepend, "none"))
         l->request.key_form = KEY_FROM_EXPORT;
     else
         l->row.finding = FINDING_PHONE_OR_CODE;

@@ -194,9 +194,8 @@ static bool is_declared(const struct notes_file *file, enum key_kind kind)
     if (import_is_of_labels(options) && file->columns.key_title == TITLE_EXTENSION)
         return true;
     return file->columns.key_title == TITLE_KEY ||
-           (kind != KEY_KIND_TEXT &&
-            (file->columns.key_title == TITLE_EXTENSION ||
-             (options->prepend != NULL && strcmp(options->prepend, "none") == 0)));
+           (kind != KEY_KIND_TEXT && (file->columns.key_title == TITLE_EXTENSION ||
+                                      import_option_is(options->prepend, "none")));
 }
 
 static bool ask_keys(const struct key_check *check, const struct notes_file *file,

@@ -51,12 +51,8 @@ bool label_row_is_phone(struct slice key)
 
 bool label_row_is_placeholder(struct slice cell)
 {
-    static const char *const words[] = {"n/a", "n.a.", "none", "null", "tbd", "–", "—"};
-
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-        if (slice_equals(cell, words[i]))
-            return true;
-    return slice_span(cell, "-?./ ") == cell.len;
+    return slice_span(cell, "-?./ ") == cell.len ||
+           column_titles_is_one_of(cell, "n/a n.a. none null tbd – —");
 }
 
 /* "Suma" and "Total Quality" are also names, so a row that has an extension is a total only if it

@@ -315,10 +315,7 @@ static int rank_as_total(const struct survey *s, size_t i)
 
 static int rank_as_name(const struct survey *s, size_t i)
 {
-    const struct slice title = csv_cell(&s->header, i);
-
-    if (slice_equals(title, "counter") || slice_equals(title, "name") ||
-        slice_equals(title, "key"))
+    if (column_titles_is_one_of(csv_cell(&s->header, i), "counter name key"))
         return 2;
     return s->column[i].filled > 0;
 }
