@@ -116,9 +116,6 @@ bool notes_file_init(struct notes_file *r, struct survey *survey,
 
 /* ---- AstDB ---- */
 
-static const char long_entry_error[] = "the line is too long: the limit is 4168 bytes";
-static_assert(NOTES_FILE_TEXT_MAX == 4168, "long_entry_error states the limit");
-
 static struct slice copy_text(struct slice text, char **to)
 {
     const struct slice copy = {*to, text.len};
@@ -137,6 +134,11 @@ static void set_astdb_entry(struct notes_file_row *row, struct slice path,
     char *to = row->cells.text;
     size_t slash;
 
+    static_assert(NOTES_FILE_TEXT_MAX == 4168, "the message states the limit");
+    if (row->cells.raw.len > NOTES_FILE_TEXT_MAX) {
+        row->error = "the line is too long: the limit is 4168 bytes";
+        return;
+    }
     path = slice_from(path, 1);
     slash = slice_find(path, "/");
     row->name = copy_text((struct slice){path.at, slash}, &to);
@@ -153,9 +155,7 @@ static void parse_show_row(struct notes_file *r, struct notes_file_row *row)
     const struct slice line = row->cells.raw;
     struct slice path, value;
 
-    if (line.len > NOTES_FILE_TEXT_MAX) {
-        row->error = long_entry_error;
-    } else if (lines_split_astdb(line, &path, &value)) {
+    if (lines_split_astdb(line, &path, &value)) {
         set_astdb_entry(row, path, value);
         r->listing = r->lines.footers + 1;
     } else if (r->listing == r->lines.footers + 1 ||
@@ -171,10 +171,8 @@ static void parse_astdb_table_row(const struct notes_file *r, struct notes_file_
     const struct slice line = slice_trim(row->cells.raw);
     const size_t bar = slice_find(line, "|");
 
-    if (line.len > NOTES_FILE_TEXT_MAX)
-        row->error = long_entry_error;
     /* By default sqlite3 quotes nothing, so the value is the rest of the line. */
-    else if (r->survey->separator == '|' && line.at[0] == '/' && bar < line.len)
+    if (r->survey->separator == '|' && line.at[0] == '/' && bar < line.len)
         set_astdb_entry(row, slice_trim((struct slice){line.at, bar}),
                         slice_trim(slice_from(line, bar + 1)));
     else if (row->cells.used <= 2 && row->cells.count >= 2 &&
