@@ -45,15 +45,8 @@ static void resolve_target(const struct workbook *book, const char **attributes,
     copy_text(path + kept, PATH_SIZE - kept, target + (*target == '/'));
 }
 
-static void on_package_link(void *arg, const char *name, const char **attributes)
-{
-    struct workbook *book = arg;
-
-    if (strcmp(name, "Relationship") == 0 && has_type(attributes, "officeDocument"))
-        resolve_target(book, attributes, book->path);
-}
-
-static void on_workbook_link(void *arg, const char *name, const char **attributes)
+/* The package links to the workbook, and the workbook to its other files. */
+static void on_link(void *arg, const char *name, const char **attributes)
 {
     struct workbook *book = arg;
     const char *id = xml_archive_attribute(attributes, "Id");
@@ -63,6 +56,8 @@ static void on_workbook_link(void *arg, const char *name, const char **attribute
     if (++book->relationships > RELATIONSHIPS_MAX)
         book->archive.error =
             "too large: a workbook may refer to 10000 parts" XML_ARCHIVE_ADVICE;
+    else if (book->sheets->count == 0 && has_type(attributes, "officeDocument"))
+        resolve_target(book, attributes, book->path);
     else if (has_type(attributes, "sharedStrings"))
         resolve_target(book, attributes, book->strings);
     else if (has_type(attributes, "styles"))
@@ -113,7 +108,7 @@ static void find_sheets(struct workbook *book)
     const char *slash;
 
     xml_archive_parse(&book->archive, package_links,
-                      &(struct xml_handlers){on_package_link, .is_optional = true}, book);
+                      &(struct xml_handlers){on_link, .is_optional = true}, book);
     if (strstr(book->path, ".xml") == NULL)
         return;
     xml_archive_parse(&book->archive, book->path,
@@ -123,8 +118,8 @@ static void find_sheets(struct workbook *book)
     snprintf(links, sizeof links, "%.*s_rels/%s.rels", (int)book->directory_len,
              book->path, book->path + book->directory_len);
     if (book->sheets->count > 0)
-        xml_archive_parse(&book->archive, links,
-                          &(struct xml_handlers){.start = on_workbook_link}, book);
+        xml_archive_parse(&book->archive, links, &(struct xml_handlers){.start = on_link},
+                          book);
 }
 
 /* ---- choosing a sheet ---- */

@@ -47,10 +47,10 @@ struct xlsx_sheet_reader {
     struct string_table styles; /* the format code of each cell style */
     char *custom_format[FORMAT_IDS];
     size_t custom_end; /* one more than the highest ID in `custom_format` */
-    bool in_formats, in_cell_styles;
+    bool in_cell_styles;
 
     struct cell cell;
-    struct text_buffer *csv;
+    struct text_buffer *csv; /* NULL while the shared strings are read */
     size_t row, next_column; /* the position in the sheet; rows are counted from 1 */
     size_t line, commas;     /* the position in `csv` */
     size_t width;            /* the most commas in any line */
@@ -154,32 +154,17 @@ static const char *take_text(struct cell *cell)
     return cell->text;
 }
 
-/* ---- shared strings and styles ---- */
+/* ---- styles ---- */
 
-static void on_string_start(void *arg, const char *name, const char **attributes)
-{
-    (void)attributes;
-    enter_or_leave(&((struct xlsx_sheet_reader *)arg)->cell, name, true);
-}
-
-static void on_string_end(void *arg, const char *name)
-{
-    struct xlsx_sheet_reader *r = arg;
-
-    enter_or_leave(&r->cell, name, false);
-    if (is(name, "si"))
-        add_string(r, &r->strings, take_text(&r->cell));
-}
-
-static void on_style_start(void *arg, const char *name, const char **attributes)
+/* The schema puts the custom formats first, and the styles of cells after all other <xf>. */
+static void on_style(void *arg, const char *name, const char **attributes)
 {
     struct xlsx_sheet_reader *r = arg;
     const size_t id = number_attribute(attributes, "numFmtId");
     const char *custom = id < FORMAT_IDS ? r->custom_format[id] : NULL;
 
-    r->in_formats |= is(name, "numFmts");
     r->in_cell_styles |= is(name, "cellXfs");
-    if (r->in_formats && is(name, "numFmt") && id < FORMAT_IDS && custom == NULL) {
+    if (is(name, "numFmt") && id < FORMAT_IDS && custom == NULL) {
         r->custom_format[id] =
             strndup(xml_archive_attribute(attributes, "formatCode"), FORMAT_CODE_MAX);
         r->custom_end = max_u64(r->custom_end, id + 1);
@@ -189,14 +174,6 @@ static void on_style_start(void *arg, const char *name, const char **attributes)
         add_string(r, &r->styles,
                    custom != NULL ? custom : xlsx_number_builtin_format(id));
     }
-}
-
-static void on_style_end(void *arg, const char *name)
-{
-    struct xlsx_sheet_reader *r = arg;
-
-    r->in_formats &= !is(name, "numFmts");
-    r->in_cell_styles &= !is(name, "cellXfs");
 }
 
 /* ---- cells ---- */
@@ -216,14 +193,12 @@ static void start_cell(struct xlsx_sheet_reader *r, const char **attributes)
     cell->style = number_attribute(attributes, "s");
     cell->has_formula = cell->is_complete = false;
     cell->len = 0;
-    if (is(type, "") || is(type, "n"))
-        cell->kind = CELL_NUMBER;
-    else
-        cell->kind = is(type, "s")           ? CELL_SHARED
-                     : is(type, "b")         ? CELL_BOOLEAN
-                     : is(type, "e")         ? CELL_ERROR
-                     : is(type, "inlineStr") ? CELL_INLINE
-                                             : CELL_TEXT;
+    cell->kind = is(type, "") || is(type, "n") ? CELL_NUMBER
+                 : is(type, "s")               ? CELL_SHARED
+                 : is(type, "b")               ? CELL_BOOLEAN
+                 : is(type, "e")               ? CELL_ERROR
+                 : is(type, "inlineStr")       ? CELL_INLINE
+                                               : CELL_TEXT;
 }
 
 /* Returns NULL if the cell refers to a string that does not exist. */
@@ -274,7 +249,8 @@ static void end_cell(struct xlsx_sheet_reader *r)
         r->archive->error = error_of(r->csv);
 }
 
-static void on_sheet_start(void *arg, const char *name, const char **attributes)
+/* These handlers also read the shared strings, which have the same elements as inline ones. */
+static void on_start(void *arg, const char *name, const char **attributes)
 {
     struct xlsx_sheet_reader *r = arg;
 
@@ -290,12 +266,14 @@ static void on_sheet_start(void *arg, const char *name, const char **attributes)
     }
 }
 
-static void on_sheet_end(void *arg, const char *name)
+static void on_end(void *arg, const char *name)
 {
     struct xlsx_sheet_reader *r = arg;
 
-    if (is(name, "c"))
+    if (r->csv != NULL && is(name, "c"))
         end_cell(r);
+    else if (r->csv == NULL && is(name, "si"))
+        add_string(r, &r->strings, take_text(&r->cell));
     else
         enter_or_leave(&r->cell, name, false);
 }
@@ -323,10 +301,8 @@ struct xlsx_sheet_reader *xlsx_sheet_open(struct xml_archive *archive,
                                           const char *strings, const char *styles,
                                           bool from_1904)
 {
-    static const struct xml_handlers on_strings = {on_string_start, on_string_end,
-                                                   on_text, true},
-                                     on_styles = {on_style_start, on_style_end, NULL,
-                                                  true};
+    static const struct xml_handlers on_strings = {on_start, on_end, on_text, true},
+                                     on_styles = {on_style, NULL, NULL, true};
     struct xlsx_sheet_reader *r = calloc(1, sizeof *r);
 
     if (r == NULL) {
@@ -344,8 +320,7 @@ struct xlsx_sheet_reader *xlsx_sheet_open(struct xml_archive *archive,
 void xlsx_sheet_read(struct xlsx_sheet_reader *r, const char *path,
                      struct text_buffer *csv)
 {
-    static const struct xml_handlers handlers = {on_sheet_start, on_sheet_end, on_text,
-                                                 false};
+    static const struct xml_handlers handlers = {on_start, on_end, on_text, false};
     struct text_buffer rows = {.max = XML_ARCHIVE_UNPACKED_MAX};
 
     r->csv = &rows;
