@@ -171,6 +171,7 @@ static void count_date(const struct survey *s, struct survey_column *column,
     char word[sizeof "2028-06-30"];
     uint64_t ms;
 
+    column->dated++;
     column->dates[seen]++;
     if (column->has_future_date)
         return;
@@ -497,15 +498,6 @@ static void set_header(struct survey *s, struct lines before)
     s->data = before;
 }
 
-static bool has_dates(const struct survey_column *column)
-{
-    size_t dates = 0;
-
-    for (size_t order = 0; order < DATE_ORDERS; order++)
-        dates += column->dates[order];
-    return 2 * dates > column->filled;
-}
-
 /* A cell with digits may be an odd key. Above whole numbers, it has too few for one, as in "e164". */
 static bool may_be_title(const struct csv_row *row, size_t i,
                          const struct survey_column *column)
@@ -535,7 +527,8 @@ static size_t weigh_header(const struct survey *s, const struct csv_row *row,
         above_numbers |=
             column->sample.numbers > 0 && may_be_title(row, i, column) &&
             (size_t)2 * column->sample.numbers + above + 1 >= column->sample.count;
-        above_numbers |= has_dates(column) && !slice_has_any(row->cell[i], SLICE_DIGITS);
+        above_numbers |= 2 * column->dated > column->filled &&
+                         !slice_has_any(row->cell[i], SLICE_DIGITS);
         above_digits |= column->with_digit > 0 &&
                         2 * column->with_digit + above + 1 >= column->filled;
     }

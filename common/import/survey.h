@@ -26,10 +26,11 @@ struct survey_column {
                  1]; /* the first cell that is not empty; may be invalid UTF-8 */
     char examples[TAG_MAX_BYTES + 1]; /* the first two such cells */
     size_t filled, with_digit, numbers, phones, paths, comments;
-    size_t dates[DATE_ORDERS]; /* cells that start with a date */
-    size_t unreadable_dates;   /* counted only up to the first future date */
-    bool varies;               /* the first cells differ */
-    bool has_future_date;      /* or mostly dates that cannot be read */
+    size_t dated,
+        dates[DATE_ORDERS];  /* cells that start with a date: all, and by order */
+    size_t unreadable_dates; /* counted only up to the first future date */
+    bool varies;             /* the first cells differ */
+    bool has_future_date;    /* or mostly dates that cannot be read */
     /* Counts of the first cells that are no placeholders, which are examined more closely. */
     struct {
         unsigned count;

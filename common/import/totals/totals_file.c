@@ -194,24 +194,14 @@ static bool parse_total(const struct cells *cells, int64_t *total)
     return true;
 }
 
-/* Returns true if the name ends in a colon and digits. "tickets:1042" is ambiguous: it
- * may be a name and a total, or just a Redis key. */
-static bool may_hold_total(struct slice name)
-{
-    size_t at = name.len;
-
-    while (at > 0 && is_digit(name.at[at - 1]))
-        at--;
-    return at < name.len && at > 0 && name.at[at - 1] == ':';
-}
-
 static bool set_row_total(const struct cells *cells, struct totals_file_row *row)
 {
     const struct slice p = cells->total;
 
     if (parse_total(cells, &row->total))
         return true;
-    if (p.len == 0 && may_hold_total(cells->name))
+    /* "tickets:1042" is ambiguous: it may be a name and a total, or just a Redis key. */
+    if (p.len == 0 && slice_has_any(cells->name, ":"))
         return reject(
             row, cells->name,
             "may be a name without a total: separate name and total with a comma");
