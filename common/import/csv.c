@@ -164,11 +164,11 @@ bool csv_next(struct lines *lines, char separator, struct csv_row *row)
     return false;
 }
 
-void csv_join_lines(struct csv_row *row, struct slice cell)
+void csv_to_spaces(struct csv_row *row, struct slice cell, const char *which)
 {
-    for (size_t i = 0; i < cell.len; i++)
-        if (cell.at[i] == '\n')
-            row->text[cell.at + i - row->text] = ' ';
+    for (size_t at; (at = slice_find(cell, which)) < cell.len;
+         cell = slice_from(cell, at))
+        row->text[cell.at + at - row->text] = ' ';
 }
 
 struct slice csv_cell(const struct csv_row *row, size_t column)

@@ -35,8 +35,8 @@ bool csv_next(struct lines *lines, char separator, struct csv_row *row);
 struct slice csv_cell(const struct csv_row *row, size_t column);
 /* Returns the first cell that is not empty. The row must not be malformed. */
 struct slice csv_first_text(const struct csv_row *row);
-/* Replaces the line breaks in `cell`, which is text of the row, with spaces. */
-void csv_join_lines(struct csv_row *row, struct slice cell);
+/* Replaces the bytes `which` in `cell`, which is text of the row, with spaces. */
+void csv_to_spaces(struct csv_row *row, struct slice cell, const char *which);
 /* Returns true if most further lines of a quoted cell look like rows, as they do between
  * two stray quotation marks. */
 bool csv_hides_rows(struct slice cell, char separator);

@@ -488,7 +488,7 @@ static bool next_titles(const struct survey *s, struct lines *lines, struct csv_
     if (!next_row(s, lines, row))
         return false;
     for (size_t i = 0; i < row->used; i++)
-        csv_join_lines(row, row->cell[i]);
+        csv_to_spaces(row, row->cell[i], "\n");
     return true;
 }
 

@@ -382,6 +382,8 @@ Test(importer, a_value_may_have_several_lines_unless_they_look_like_rows)
            "12125550101=calls daily, sells wine, too");
     expect(GOOD "2125550103,a\tb\n", GOOD_NOTES "12125550103=a b");
     expect("2125550100,\"x\n2125550103,y\"\n" GOOD, GOOD_NOTES "!malformed");
+    expect("2125550100\t\"x\n2125550103\ty\"\n2125550101\ta\n2125550102\tb\n",
+           GOOD_NOTES "!malformed");
     expect(repeated("Phone,Name,Notes\n2125550100,x,\"x\n", ",a,no phone\n", 400,
                     "2125550102,b,5\"\n"),
            "12125550102=b !no_key !malformed");
