@@ -33,6 +33,7 @@ struct columns {
     size_t used;  /* number of columns, up to the last that has any data */
     enum column_title key_title, value_title;
     bool numbers, whole;     /* most keys are numbers, or even whole phone numbers */
+    bool codes;              /* at most half of the keys are prose */
     bool paths, value_paths; /* most keys, or values, look like AstDB's "/family/key" */
     bool value_optional;     /* values are descriptions, so an empty one stands for 1 */
 };

@@ -11,7 +11,7 @@ const struct finding_type finding_types[FINDING_KINDS] = {
                       "to store such keys, use --keys as-is"},
     [FINDING_NO_PHONE] = {"no_phone", "a total or a placeholder in place of a phone",
                           "if it is a phone, use --keys as-is"},
-    [FINDING_TOTAL] = {"total", "a total in place of a key",
+    [FINDING_TOTAL] = {"total", "a total, a heading or a footer in place of a key",
                        "if it is a key, add its note separately"},
     [FINDING_EXPIRED] = {"expired", "an expiry time in the past", ""},
     [FINDING_MALFORMED] = {"malformed", "an invalid format", ""},
@@ -54,8 +54,8 @@ const struct finding_type finding_types[FINDING_KINDS] = {
     [FINDING_PHONE_OR_CODE] =
         {"phone_or_code", "a key that may be a phone number or a code",
          "it is stored as a phone number, unless you use --prepend none"},
-    [FINDING_TITLES] = {"titles", "only words",
-                        "check that the file is more than a header"},
+    [FINDING_TITLES] = {"titles", "a key that may be a title or a footer",
+                        "if it is one, remove it from the file and from the list"},
     [FINDING_OVERRIDES] =
         {"overrides", "a key that an earlier line has with another value",
          "the last line wins, so check whether the keys are in another column"},

@@ -57,7 +57,7 @@ bool label_row_is_placeholder(struct slice cell)
 
 /* "Suma" and "Total Quality" are also names, so a row that has an extension is a total only if it
  * is the last one, and starts with just that word. */
-static bool is_total(const struct notes_file *r, const struct notes_file_row *row)
+bool label_row_is_total(const struct notes_file *r, const struct notes_file_row *row)
 {
     enum { EXTENSION_DIGITS_MIN = 3 };
     const bool is_last = row->line == r->survey->last_line;
@@ -100,7 +100,7 @@ void label_row_check(const struct notes_file *r, struct notes_file_row *row)
     if (r->columns.used == 1 && row->value.len == 0)
         split_at_space(row);
     phone = label_row_phone(row->of, digits);
-    has_none = label_row_is_placeholder(row->of) || is_total(r, row);
+    has_none = label_row_is_placeholder(row->of) || label_row_is_total(r, row);
     if ((!has_none && phone.len == row->of.len) || notes_file_is_stored(r, row->of))
         return;
     row->of = (struct slice){memmove(row->key, phone.at, phone.len + 1), phone.len};

@@ -11,6 +11,7 @@ struct slice label_row_phone(struct slice cell, char digits[KEY_CELL_DIGITS_SIZE
 bool label_row_is_phone(struct slice key);
 /* Returns true for a cell that stands for an empty one, such as "n/a" or "-". */
 bool label_row_is_placeholder(struct slice cell);
+bool label_row_is_total(const struct notes_file *r, const struct notes_file_row *row);
 /* Skips a total or a placeholder, reduces the phone to its digits, and splits
  * "201 Room 201" in a file of one column. A phone with a stored label stays as it is, and so do
  * all if the option keys=as-is is given. */

@@ -143,6 +143,13 @@ static bool is_number(const struct survey *s, struct slice cell)
             label_row_is_phone(label_row_phone(cell, digits)));
 }
 
+bool survey_is_prose(struct slice cell)
+{
+    return key_shape_is_date(cell) ||
+           (key_shape_is_name(cell) &&
+            slice_span(cell, SLICE_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZ -") < cell.len);
+}
+
 static void sample_cell(const struct survey *s, struct survey_column *column,
                         struct slice cell)
 {
@@ -158,6 +165,7 @@ static void sample_cell(const struct survey *s, struct survey_column *column,
     column->sample.whole += is_whole;
     column->sample.names += (cell.at[0] < 'a' || cell.at[0] > 'z' || has_space) &&
                             (has_space || !slice_has_any(cell, SLICE_DIGITS));
+    column->sample.prose += survey_is_prose(cell);
     column->sample.addresses += !has_space && slice_has_any(cell, "@");
     column->sample.ordinals += slice_span(cell, SLICE_DIGITS) == cell.len &&
                                strtoul(cell.at, NULL, 10) == column->sample.count;

@@ -36,7 +36,7 @@ struct survey_column {
         unsigned count;
         unsigned numbers; /* for labels, also x201 and the like */
         unsigned whole;   /* whole phone numbers, and prefixes with their star */
-        unsigned names, addresses;
+        unsigned names, prose, addresses;
         unsigned ordinals; /* cells that hold their row number */
     } sample;
 };
@@ -72,6 +72,8 @@ bool survey_sample(const struct survey *s, size_t n, struct csv_row *row);
 /* Returns a column's example. In a question, a table without a header gets two, since its first
  * row may consist of unknown titles. */
 const char *survey_example(const struct survey *s, size_t column, bool for_question);
+/* Returns true for words or a date, but not for codes such as "AB12 CD34" or "sales". */
+bool survey_is_prose(struct slice cell);
 /* Returns true for the comments that lines_next() cannot tell from data: "; text" unless
  * semicolons separate the cells, and "#text" or "//text" in a list of phone numbers. */
 bool survey_is_comment(const struct csv_row *row, char separator, bool phones);

@@ -300,6 +300,35 @@ Test(importer, titles_and_totals_do_not_silently_become_notes)
     expect("Gutschein,Stand\n", "Gutschein=Stand !titles");
 }
 
+Test(importer, footers_do_not_silently_become_vouchers)
+{
+    options.keys = "as-is";
+    expect("A-7,new\nB-8,new\nPrinted 2027-01-05\n", "A-7=new B-8=new !total");
+    expect("A-7,new\nB-8,new\nPrinted 2027-01-05,\n", "A-7=new B-8=new !total");
+    expect("A-7,new\nB-8,new\nPrinted by:,Anna\n", "A-7=new B-8=new !total");
+    expect("48151\nPage 1 of 2\n62342\n2 vouchers\nPage 2 of 2\n",
+           "48151=1 62342=1 !total");
+    expect("AB12 CD34\nEF56 GH78\nStand: 05.01.2026\n", "AB12 CD34=1 EF56 GH78=1 !total");
+    expect("SUMMER\nWINTER\nAUTUMN\nEnd of list\n", "SUMMER=1 WINTER=1 AUTUMN=1 !total");
+    expect("Name,Key\nAnna,A-7\nBo,B-8\nTotal,2\n", "A-7=Anna B-8=Bo !total");
+    expect("A-7\nB-8\nEND OF REPORT\n", "A-7=1 B-8=1 END OF REPORT=1 !titles");
+    expect("A-7,new\nB-8,new\nPrinted by,Anna\n",
+           "A-7=new B-8=new Printed by=Anna !titles");
+}
+
+Test(importer, keys_that_resemble_a_footer_are_stored)
+{
+    options.keys = "as-is";
+    expect("Room 1\nRoom 2\nRoom 3\n", "Room 1=1 Room 2=1 Room 3=1");
+    expect("Anna\nBo\nLi Na\n", "Anna=1 Bo=1 Li Na=1");
+    expect("AB12\nCD34 EF56\nGH78\n", "AB12=1 CD34 EF56=1 GH78=1");
+    expect("201,a\nFront desk,b\n202,c\n", "201=a Front desk=b 202=c");
+    expect("Name,Phone\nAnna,2125550101\nTotal,2125550102\n",
+           "12125550101=Anna 12125550102=Total");
+    stored[0] = "Front desk";
+    expect("201\n202\nFront desk\n", "201=1 202=1 Front desk=1");
+}
+
 Test(importer, surplus_cells_cost_a_row_only_if_a_column_in_use_is_ambiguous)
 {
     expect("Phone,Name,Notes\n2125550101,a,x,y\n2125550102,b,x, y\n",
