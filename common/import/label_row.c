@@ -3,21 +3,18 @@
 #include <string.h>
 
 #include "common/request/key_shape.h"
+#include "common/text/utf8.h"
 
 static struct slice ascii_digits(struct slice cell, char digits[KEY_CELL_DIGITS_SIZE])
 {
-    enum { WIDTH = 3, ZERO = 0x90 }; /* U+FF10 is EF BC 90 in UTF-8. */
-    const size_t count = cell.len / WIDTH;
+    enum { WIDTH = 3, ZERO = 0xff10 };
+    size_t count = 0;
 
-    if (count == 0 || count >= KEY_CELL_DIGITS_SIZE || cell.len % WIDTH != 0)
-        return cell;
-    for (size_t i = 0; i < count; i++) {
-        const char *at = cell.at + i * WIDTH;
-        const int digit = (unsigned char)at[2] - ZERO;
-
-        if (at[0] != '\xef' || at[1] != '\xbc' || digit < 0 || digit > 9)
+    for (uint32_t c; count * WIDTH < cell.len; count++) {
+        if (count + 1 == KEY_CELL_DIGITS_SIZE ||
+            utf8_decode(cell.at + count * WIDTH, &c) == 0 || c < ZERO || c > ZERO + 9)
             return cell;
-        digits[i] = (char)('0' + digit);
+        digits[count] = (char)('0' + c - ZERO);
     }
     digits[count] = '\0';
     return (struct slice){digits, count};

@@ -22,7 +22,6 @@ struct property {
     struct slice value; /* still folded and encoded */
     struct slice charset;
     bool quoted_printable, base64;
-    bool keeps_fold;   /* the space that starts a further line is part of the value */
     bool starts_agent; /* in version 2.1, a whole card may follow the property AGENT */
 };
 
@@ -104,7 +103,6 @@ static bool read_property(struct reader *r, struct property *p)
     split_property(slice_trim(text), p);
     if (slice_equals(p->name, "VERSION"))
         r->is_2_1 = slice_equals(slice_trim(p->value), "2.1");
-    p->keeps_fold = r->is_2_1;
     p->starts_agent = follows_agent && is_delimiter(p, "BEGIN");
     return true;
 }
@@ -117,28 +115,24 @@ static void put(struct value *value, char c)
         value->text[value->len++] = c;
 }
 
-/* Decodes the escape that starts `text`, such as =F6 or %2B. Returns false if it is invalid. */
-static bool decode_hex(struct slice text, char *c)
+/* Joins the lines of a value, and decodes the escapes of quoted-printable or of a URI: =F6 or %2B.
+ * In version 2.1, the space that starts a further line is part of the value. */
+static void unfold(const struct reader *r, const struct property *p, struct value *out)
 {
-    return text.len >= 3 &&
-           sodium_hex2bin((uint8_t *)c, 1, text.at + 1, 2, NULL, NULL, NULL) == 0;
-}
-
-/* Joins the lines of a value, and decodes quoted-printable. */
-static void unfold(const struct property *p, struct value *out)
-{
+    const bool is_uri = slice_starts_with(slice_trim(p->value), "tel:");
     struct slice in = p->value;
 
     out->len = 0;
     for (size_t used; in.len > 0; in = slice_from(in, used)) {
         const bool is_escape = p->quoted_printable && in.at[0] == '=';
         const size_t line_break = line_break_len(slice_from(in, is_escape));
-        char c;
+        uint8_t byte;
 
         if (line_break > 0 || (is_escape && in.len == 1)) {
-            used = line_break + (is_escape || (!p->keeps_fold && line_break < in.len));
-        } else if (is_escape && decode_hex(in, &c)) {
-            put(out, c);
+            used = line_break + (is_escape || (!r->is_2_1 && line_break < in.len));
+        } else if ((is_escape || (is_uri && in.at[0] == '%')) && in.len >= 3 &&
+                   sodium_hex2bin(&byte, 1, in.at + 1, 2, NULL, NULL, NULL) == 0) {
+            put(out, (char)byte);
             used = 3;
         } else {
             put(out, in.at[0]);
@@ -175,7 +169,7 @@ static struct slice decode(const struct reader *r, const struct property *p,
     uint8_t bytes[TEXT_BUFFER_CELL_MAX];
     size_t len;
 
-    unfold(p, out);
+    unfold(r, p, out);
     if (p->base64 && sodium_base642bin(bytes, sizeof bytes, out->text, out->len, " \t",
                                        &len, NULL, sodium_base64_VARIANT_ORIGINAL) == 0) {
         memcpy(out->text, bytes, len);
@@ -251,19 +245,6 @@ static bool read_card(struct reader *r, struct value *name)
     return false;
 }
 
-/* Decodes the escapes of a URI, such as %2B for +, in place. */
-static size_t unescape_uri(char *text, size_t len)
-{
-    size_t out = 0;
-
-    for (size_t i = 0; i < len; i++, out++)
-        if (text[i] == '%' && decode_hex((struct slice){text + i, len - i}, &text[out]))
-            i += 2;
-        else
-            text[out] = text[i];
-    return out;
-}
-
 /* Drops what is dialed after the call is answered, since no caller ID contains it. Phones
  * write a pause as a comma or p, and a wait as a semicolon or w. */
 static struct slice phone_number(const struct reader *r, const struct property *p,
@@ -271,10 +252,8 @@ static struct slice phone_number(const struct reader *r, const struct property *
 {
     struct slice number = decode(r, p, raw), rest;
 
-    if (slice_starts_with(number, "tel:")) {
+    if (slice_starts_with(number, "tel:"))
         number = slice_from(number, 4);
-        number.len = unescape_uri(raw->text + (number.at - raw->text), number.len);
-    }
     number.len = slice_find(number, ",;\\");
     rest = slice_from(number, slice_find(number, "pPwW"));
     if (slice_has_any((struct slice){number.at, number.len - rest.len}, SLICE_DIGITS) &&
@@ -286,16 +265,15 @@ static struct slice phone_number(const struct reader *r, const struct property *
 /* Short names in other encodings are often valid UTF-8 by chance, so only the whole file can tell. */
 static bool has_only_utf8(struct lines lines)
 {
-    const struct reader as_utf8 = {.is_utf8 = true,
-                                   .encoding = {"utf-8", strlen("utf-8")}};
-    struct reader r = {.lines = lines};
+    struct reader r = {
+        .lines = lines, .is_utf8 = true, .encoding = {"utf-8", strlen("utf-8")}};
     struct property p = {.line = 0};
     struct value raw;
 
     while (read_property(&r, &p))
         if ((slice_equals(p.name, "FN") || slice_equals(p.name, "N") ||
              slice_equals(p.name, "ORG")) &&
-            !utf8_valid(decode(&as_utf8, &p, &raw).at) && raw.len < TEXT_BUFFER_CELL_MAX)
+            !utf8_valid(decode(&r, &p, &raw).at) && raw.len < TEXT_BUFFER_CELL_MAX)
             return false;
     return true;
 }
