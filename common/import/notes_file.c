@@ -365,12 +365,8 @@ static bool read_row(struct notes_file *r, struct notes_file_row *row)
     struct csv_row *cells = &row->cells;
     bool is_comment;
 
+    memset(row, 0, offsetof(struct notes_file_row, cells));
     row->name = row->of = row->value = row->until = empty;
-    row->error = row->skipped = row->detail = row->advice = NULL;
-    row->finding = FINDING_NONE;
-    row->numbers = KEY_CELL_ONE;
-    row->part = 0;
-    row->is_invalid_text = row->is_unsplit = false;
     if (r->format == NOTES_FILE_DATABASE_SHOW) {
         if (!lines_next(&r->lines, &cells->raw))
             return false;

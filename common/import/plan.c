@@ -56,12 +56,17 @@ static struct plan_slot *find_slot(const struct plan *plan, uint32_t name,
     }
 }
 
-const struct plan_note *plan_find(const struct plan *plan, uint32_t name,
-                                  struct slice key)
+static struct plan_note *find_hashed(const struct plan *plan, uint32_t name,
+                                     struct slice key, uint32_t hash)
 {
-    const uint32_t note = find_slot(plan, name, key, hash_of(plan, name, key))->note;
+    const uint32_t note = find_slot(plan, name, key, hash)->note;
 
-    return note != 0 ? &plan->notes[note - 1] : NULL;
+    return note != 0 && !plan->notes[note - 1].merged ? &plan->notes[note - 1] : NULL;
+}
+
+struct plan_note *plan_find(const struct plan *plan, uint32_t name, struct slice key)
+{
+    return find_hashed(plan, name, key, hash_of(plan, name, key));
 }
 
 static bool grow_slots(struct plan *plan)
@@ -157,15 +162,6 @@ void plan_free(struct plan *plan)
 
 /* ---- lines ---- */
 
-static struct plan_note *find_spelling(const struct plan *plan, uint32_t name,
-                                       const struct key_spelling *spelling, uint32_t hash)
-{
-    const struct slice key = {spelling->bytes, spelling->len};
-    const uint32_t note = find_slot(plan, name, key, hash)->note;
-
-    return note != 0 && !plan->notes[note - 1].merged ? &plan->notes[note - 1] : NULL;
-}
-
 struct plan_note *plan_find_stored(struct plan *plan, const char *name,
                                    const struct msg_request *request)
 {
@@ -176,9 +172,8 @@ struct plan_note *plan_find_stored(struct plan *plan, const char *name,
     if (request->of.len > 0)
         key_spellings(request, &s);
     for (size_t i = 0; known != NULL && i < s.count; i++) {
-        const struct slice key = {s.key[i].bytes, s.key[i].len};
         struct plan_note *note =
-            find_spelling(plan, index, &s.key[i], hash_of(plan, index, key));
+            plan_find(plan, index, (struct slice){s.key[i].bytes, s.key[i].len});
 
         if (note != NULL && note->value_len > 0)
             return note;
@@ -204,7 +199,8 @@ static struct plan_note *resolve(struct plan *plan, uint32_t name,
         __builtin_prefetch(&plan->slots[hash[i] & (plan->slot_count - 1)]);
     }
     for (size_t i = 0; i < s.count; i++) {
-        found[i] = find_spelling(plan, name, &s.key[i], hash[i]);
+        found[i] = find_hashed(plan, name, (struct slice){s.key[i].bytes, s.key[i].len},
+                               hash[i]);
         if (i == 0 && s.given_is_exact && found[i] != NULL)
             return found[i];
         if (target == NULL && (i == 0 || i != s.raw_prefix) &&

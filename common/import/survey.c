@@ -500,12 +500,6 @@ static bool next_titles(const struct survey *s, struct lines *lines, struct csv_
     return true;
 }
 
-static void set_header(struct survey *s, struct lines before)
-{
-    (void)next_titles(s, &before, &s->header);
-    s->data = before;
-}
-
 /* A cell with digits may be an odd key. Above whole numbers, it has too few for one, as in "e164". */
 static bool may_be_title(const struct csv_row *row, size_t i,
                          const struct survey_column *column)
@@ -574,7 +568,8 @@ static void find_header(struct survey *s)
             (weight > best || (weight == best && row.filled >= widest) ||
              (s->header.filled == 1 && is_widest && row.filled > 1))) {
             best = weight;
-            set_header(s, before);
+            s->data = before;
+            (void)next_titles(s, &s->data, &s->header);
         } else if (weight == 0 && s->header.filled > 1 && best > 1) {
             break;
         }
