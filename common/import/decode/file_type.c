@@ -32,11 +32,6 @@ static const struct {
     {"HTTP/1.", "an HTTP response with its headers: download only the body"},
     {"HTTP/2 ", "an HTTP response with its headers: download only the body"},
     {"PRAGMA foreign_keys", query},
-    {"BEGIN TRANSACTION;", query},
-    {"INSERT INTO ", query},
-    {"-- MySQL dump", query},
-    {"-- MariaDB dump", query},
-    {"/*M!", query},
     {"+--", query},
     {"\xe2\x94\x8c", query}, /* the corner of a box */
     {"key = /", query},
