@@ -525,7 +525,8 @@ static size_t weigh_header(const struct survey *s, const struct csv_row *row,
 
         if (row->cell[i].len == 0)
             continue;
-        known += column_titles_classify(row->cell[i]) != TITLE_UNKNOWN;
+        known += column_titles_classify(row->cell[i]) != TITLE_UNKNOWN ||
+                 (s->has_totals && column_titles_is_total(row->cell[i]));
         above_numbers |=
             column->sample.numbers > 0 && may_be_title(row, i, column) &&
             (size_t)2 * column->sample.numbers + above + 1 >= column->sample.count;
@@ -547,7 +548,7 @@ static size_t weigh_header(const struct survey *s, const struct csv_row *row,
 }
 
 /* The header is the row without numbers that has the most known titles, and then the most cells.
- * Below a short number, as in the heading "Account,100234", it must be wider than all above it. */
+ * Below a short number, as in the heading "2026" or "Account,100234", it must be wider than all above it. */
 static void find_header(struct survey *s)
 {
     struct lines lines = s->data, before = lines;
@@ -573,7 +574,8 @@ static void find_header(struct survey *s)
         } else if (weight == 0 && s->header.filled > 1 && best > 1) {
             break;
         }
-        if (is_data && !key_shape_is_name(csv_first_text(&row)))
+        if (is_data && !key_shape_is_name(csv_first_text(&row)) &&
+            (i > 0 || row.filled > 1 || key_shape_is_phone(csv_first_text(&row))))
             break;
         below_number |= is_data || (weight == 0 && slice_has_any(row.raw, SLICE_DIGITS));
         widest = max_u64(widest, row.filled);
@@ -585,12 +587,12 @@ static void find_header(struct survey *s)
 }
 
 void survey_table(struct survey *s, struct lines lines,
-                  const struct import_options *options)
+                  const struct import_options *options, bool has_totals)
 {
     const struct survey_column *first;
 
-    *s = (struct survey){
-        .options = options, .separator = detect_separator(lines), .data = lines};
+    *s = (struct survey){options, has_totals, .separator = detect_separator(lines),
+                         .data = lines};
     count_rows(s, SAMPLE_ROWS);
     first = &s->column[s->first];
     s->phones = survey_is_most(first->phones, first->filled - first->comments);

@@ -44,6 +44,7 @@ struct survey_column {
 /* Do not move it, because the header points into itself. */
 struct survey {
     const struct import_options *options; /* not copied */
+    bool has_totals; /* it is a table of counters, so titles such as "Total" are known */
     char separator;
     bool phones;             /* the first column has mostly phone numbers */
     struct csv_row header;   /* has no cells, and the line 0, if there is no header */
@@ -64,7 +65,7 @@ bool survey_is_most(size_t part, size_t all);
 
 /* Finds the separator, the header and the headings above it, and surveys all rows below them. */
 void survey_table(struct survey *s, struct lines lines,
-                  const struct import_options *options);
+                  const struct import_options *options, bool has_totals);
 /* Surveys all rows of `lines` again, without a header. */
 void survey_drop_header(struct survey *s, struct lines lines);
 /* Reads the nth of a few rows that are spread over the file. Returns false past the last. */

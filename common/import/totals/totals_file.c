@@ -336,8 +336,8 @@ static bool may_be_swapped(const struct survey *s, size_t name, size_t total)
            survey_is_most(s->column[name].numbers, s->column[name].filled);
 }
 
-/* Skips a header that the survey has not found. In the plain format, spaces may separate its titles.
- * In columns that options name, they may be any text, such as "Votes 2026". */
+/* Skips the next line if it is a header. In the plain format, that needs a known title. In a table,
+ * the titles may be any text, such as "Votes 2026". */
 static void skip_header(struct totals_file *t)
 {
     const struct lines start = t->lines;
@@ -360,17 +360,19 @@ static bool choose_columns(struct totals_file *t, const struct import_options *o
     struct column_list name, total;
     struct survey *s = &t->survey;
 
-    survey_table(s, t->lines, options);
+    survey_table(s, t->lines, options, true);
     refusal->table = s;
     if (!survey_resolve(s, "key-column", options->key, 1, &name, refusal) ||
         !survey_resolve(s, "value-column", options->value, 1, &total, refusal))
         return false;
     find_best(s, rank_as_total, name.at[0], &total);
-    if (!has_option && (total.count == 0 || s->header.filled < 2))
-        return true;
-    t->lines = s->data;
-    t->header_line = s->header.line;
-    if (!has_option && is_plain(s))
+    t->is_table = has_option || (total.count > 0 && s->header.filled > 1 && !is_plain(s));
+    /* Above unknown titles, the supposed headings may be plain lines such as "tickets 42". */
+    while (
+        t->lines.number + 1 < s->header.line &&
+        (t->is_table || (s->header.filled > 1 && column_titles_is_total(s->header.raw))))
+        (void)lines_read(&t->lines);
+    if (!t->is_table)
         return true;
     find_best(s, rank_as_name, total.at[0], &name);
     if (!has_option && total.count == 1 && name.count == 1 &&
@@ -385,7 +387,6 @@ static bool choose_columns(struct totals_file *t, const struct import_options *o
     if (name.at[0] == total.at[0])
         return import_refuse(refusal,
                              "one column cannot hold both the names and the totals");
-    t->is_table = true;
     t->name_column = name.at[0];
     t->total_column = total.at[0];
     return true;
@@ -412,8 +413,7 @@ bool totals_file_init(struct totals_file *t, const char *text, size_t len,
     *t = (struct totals_file){.lines = lines_of(text, len)};
     if (!choose_columns(t, options, refusal))
         return false;
-    if (t->header_line == 0)
-        skip_header(t);
+    skip_header(t);
     sum_all_rows(t);
     return true;
 }

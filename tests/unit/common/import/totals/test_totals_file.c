@@ -165,6 +165,8 @@ Test(totals_file, headings_above_the_header_are_skipped_as_in_a_list)
     expect_rows("Counters\nname,total\na,7\n", "3 a 7|");
     expect_rows("Acme\nBerlin\nCounters\nYear end\nAs of,2026\nid,name,total\n1,a,7\n",
                 "7 a 7|");
+    expect_rows("Counters 2026\nWer;Stand\na;7\n", "3 a 7|");
+    expect_rows("2026\ntotal;name\n7;201\n", "3 201 7|");
     options.value = "2";
     expect_rows("Counter,Votes 2026\na,7\n", "2 a 7|");
     expect_rows("a,7\nb,8\n", "1 a 7|2 b 8|");
