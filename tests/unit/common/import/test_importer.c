@@ -306,11 +306,12 @@ Test(importer, footers_do_not_silently_become_vouchers)
     expect("A-7,new\nB-8,new\nPrinted 2027-01-05\n", "A-7=new B-8=new !total");
     expect("A-7,new\nB-8,new\nPrinted 2027-01-05,\n", "A-7=new B-8=new !total");
     expect("A-7,new\nB-8,new\nPrinted by:,Anna\n", "A-7=new B-8=new !total");
-    expect("48151\nPage 1 of 2\n62342\n2 vouchers\nPage 2 of 2\n",
-           "48151=1 62342=1 !total");
+    expect("48151\nPage 1 of 2\n62342\n77123\n3 vouchers\nPage 2 of 2\n",
+           "48151=1 62342=1 77123=1 !total");
     expect("AB12 CD34\nEF56 GH78\nStand: 05.01.2026\n", "AB12 CD34=1 EF56 GH78=1 !total");
     expect("SUMMER\nWINTER\nAUTUMN\nEnd of list\n", "SUMMER=1 WINTER=1 AUTUMN=1 !total");
     expect("Name,Key\nAnna,A-7\nBo,B-8\nTotal,2\n", "A-7=Anna B-8=Bo !total");
+    expect("A-7,1\nB-8,1\nCount,2\nPage 1\n", "A-7=1 B-8=1 Count=2 !total !titles");
     expect("A-7\nB-8\nEND OF REPORT\n", "A-7=1 B-8=1 END OF REPORT=1 !titles");
     expect("A-7,new\nB-8,new\nPrinted by,Anna\n",
            "A-7=new B-8=new Printed by=Anna !titles");
@@ -321,8 +322,8 @@ Test(importer, keys_that_resemble_a_footer_are_stored)
     options.keys = "as-is";
     expect("Room 1\nRoom 2\nRoom 3\n", "Room 1=1 Room 2=1 Room 3=1");
     expect("Anna\nBo\nLi Na\n", "Anna=1 Bo=1 Li Na=1");
-    expect("AB12\nCD34 EF56\nGH78\n", "AB12=1 CD34 EF56=1 GH78=1");
-    expect("201,a\nFront desk,b\n202,c\n", "201=a Front desk=b 202=c");
+    expect("AB12\nCD34 EF56\nGH78\nJK90\n", "AB12=1 CD34 EF56=1 GH78=1 JK90=1");
+    expect("201,a\nFront desk,b\n202,c\n203,d\n", "201=a Front desk=b 202=c 203=d");
     expect("Name,Phone\nAnna,2125550101\nTotal,2125550102\n",
            "12125550101=Anna 12125550102=Total");
     stored[0] = "Front desk";
@@ -443,6 +444,7 @@ Test(importer, keys_without_digits_are_no_headings_of_those_with_digits)
            "sales=a support=b 201=c 202=d 203=e");
     expect("Sales,a\nSupport,b\n201,c\n202,d\n", "Sales=a Support=b 201=c 202=d");
     expect("Vouchers for May\nGutschein\n48151\n62342\n", "48151=1 62342=1");
+    expect("2027\nVoucher,Name\nAB12,a\nCD34,b\n", "AB12=a CD34=b");
     expect("Vouchers for May\nGutschein,Wer\nAB12,a\nCD34,b\n", "AB12=a CD34=b");
 }
 
