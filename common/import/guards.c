@@ -33,14 +33,13 @@ static bool check_content(struct importer *im)
 
     /* An export of other notes has rows, but none with this name. */
     if (is_empty ? im->deletes && (im->survey.rows == 0 || im->findings.refused > 0)
-                 : im->options.replace && is_unrelated(&im->plan)) {
+                 : im->options.replace && is_unrelated(&im->plan))
         return import_refuse(&im->refusal,
                              "the file has %s, so --replace would delete the whole "
                              "list. If that is intended, run tallyctl forget %s --all",
                              is_empty ? "no notes to store"
                                       : "no numbers and none of the stored keys",
                              name);
-    }
     /* An export of no notes is valid, and has nothing to write. */
     if (!is_empty || im->findings.refused > 0 ||
         (rows->format == NOTES_FILE_EXPORT && im->survey.rows == 0))

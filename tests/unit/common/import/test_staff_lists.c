@@ -139,6 +139,7 @@ Test(staff_lists, several_columns_that_fit_cause_a_question)
     expect("Employee ID,Name,Line\n1001,Anna,201\n", "?key-column 1 3");
     expect("Name,Apparat,Mobil\nAnna,lobby,0171 5550101\n", "?key-column 2 3");
     expect("Mobil,Name,Apparat\n0171 5550101,Anna,lobby\n", "?key-column 1 3");
+    expect("Name,Pers.-Nr.,Apparat\nAnna,7453,lobby\nBen,2393,bar\n", "?key-column 2 3");
     expect("Lfd. Nr.,Name,Apparat\n1,Anna,lobby\n2,Ben,bar\n", "?key-column 1 3");
     expect("lobby,101\nbar,102\n", "?key-column 1 2");
     expect("First name,Last name,Ext.\nAnna,Example,201\n", "?value-column 1 2 1,2");
