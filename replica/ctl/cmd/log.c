@@ -119,7 +119,7 @@ static enum ctl_exit log_run(struct ctl *ctl)
                                     .arg = &p};
 
     if (all_events_requested(ctl))
-        return all_events_run(ctl, ctl->format);
+        return all_events_run(ctl, ctl->format, true);
     check_notes_options(ctl->cmdline->option);
     return event_list_run(ctl, &list);
 }

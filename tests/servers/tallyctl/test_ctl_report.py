@@ -50,7 +50,9 @@ class Events(Cluster):
         self.assertEqual(rows(node, "export", "counter amount"), [("hits", 1), ("hits", 2)])
         self.assertEqual(rows(node, "log --all --tag paid", "text"), [("paid",)])
         self.assertIn("correct  out of=49301234567 per=month -5  paid\tby unix:", node.ctl("log", "--all").stdout)
-        self.assertEqual(list(csv.DictReader(node.ctl("export", "--all").stdout.splitlines()))[1]["text"], "'=lost")
+        exported = node.ctl("export", "--all").stdout.splitlines()
+        self.assertEqual(exported[0], "time,node,kind,change,name,of,period,amount,text,until")
+        self.assertEqual(list(csv.DictReader(exported))[1]["text"], "'=lost")
 
         with subprocess.Popen([TALLYCTL, "-d", node.state, "log", "--all", "--limit", "1", "--follow"],
                               stdout=subprocess.PIPE, text=True) as follower:

@@ -120,7 +120,8 @@ static enum ctl_exit export_run(struct ctl *ctl)
                                     .arg = &e};
 
     if (all_events_requested(ctl))
-        return all_events_run(ctl, table_is_text(ctl->format) ? TABLE_CSV : ctl->format);
+        return all_events_run(ctl, table_is_text(ctl->format) ? TABLE_CSV : ctl->format,
+                              false);
     if (ctl->cmdline->option[CTL_OPT_OF] != NULL)
         ctl_die(CTL_USAGE, "--of requires --all");
     if (by != NULL && !sums_parse_by(by, &e.sums))

@@ -9,6 +9,7 @@
 
 struct printer {
     enum table_format format;
+    struct table_layout layout;
     struct table table;
 };
 
@@ -47,8 +48,7 @@ static const struct table_layout layout = {
                {"period", "period", TABLE_WORD},
                {"amount", "amount", TABLE_NUMBER},
                {"text", "text", TABLE_TEXT},
-               {"until", "ends_ms", TABLE_TIME},
-               {"by", "by", TABLE_TEXT}},
+               {"until", "ends_ms", TABLE_TIME}},
     .print_plain = print_line,
 };
 
@@ -57,7 +57,8 @@ static void begin(void *arg)
 {
     struct printer *p = arg;
 
-    table_begin(&p->table, &layout, table_is_text(p->format) ? TABLE_PLAIN : p->format);
+    table_begin(&p->table, &p->layout,
+                table_is_text(p->format) ? TABLE_PLAIN : p->format);
 }
 
 static void print(void *arg, const struct event *event)
@@ -83,11 +84,13 @@ bool all_events_requested(const struct ctl *ctl)
            option[CTL_OPT_NAME] != NULL;
 }
 
-enum ctl_exit all_events_run(struct ctl *ctl, enum table_format format)
+enum ctl_exit all_events_run(struct ctl *ctl, enum table_format format, bool with_author)
 {
     const char *const *option = ctl->cmdline->option;
-    struct printer p = {.format = format};
+    struct printer p = {.format = format, .layout = layout};
 
+    if (with_author)
+        table_layout_append(&p.layout, (struct table_column){"by", "by", TABLE_TEXT});
     if (option[CTL_OPT_COUNTER] != NULL || option[CTL_OPT_NOTES] != NULL)
         ctl_die(CTL_USAGE,
                 "with --all, use --kind and --name instead of --counter or --notes");

@@ -5,7 +5,8 @@
 
 /* Returns true if the command line has --all, or an option that implies it. */
 bool all_events_requested(const struct ctl *ctl);
-/* Prints the selected events, and returns the command's exit code. */
-enum ctl_exit all_events_run(struct ctl *ctl, enum table_format format);
+/* Prints the selected events, and returns the command's exit code. with_author adds the
+ * column `by` to CSV; JSON always has that member. */
+enum ctl_exit all_events_run(struct ctl *ctl, enum table_format format, bool with_author);
 
 #endif
