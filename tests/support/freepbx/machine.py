@@ -46,8 +46,7 @@ chown -R nobody /etc/freepbx.conf /etc/asterisk "$WEB"
 echo booted
 exec cat
 """
-STATE = {"config": {"ASTETCDIR": "/etc/asterisk", "SESSION_TIMEOUT": 600, "FREEPBX_SYSTEM_IDENT": "Hotel",
-                    "AMPEXTENSIONS": "extensions", "AMPASTERISKUSER": "asterisk"},
+STATE = {"config": {"ASTETCDIR": "/etc/asterisk", "SESSION_TIMEOUT": 600, "FREEPBX_SYSTEM_IDENT": "Hotel"},
          "dialable": ["*201"], "notice_heads": {},
          "status": ABSENT, "is_broken": False, "mail_server": "up", "mails": [],
          "store": {}, "notices": {}, "uids": [], "reloads": 0, "loaded_globals": "", "inbound": {}, "backup_jobs": {},

@@ -8,6 +8,7 @@ declare(strict_types=1);
 const MODULE_STATUS_NOTINSTALLED = 0;
 const MODULE_STATUS_DISABLED = 1;
 const MODULE_STATUS_ENABLED = 2;
+const DEFAULT_CONFIG = ['AMPEXTENSIONS' => 'extensions', 'AMPASTERISKUSER' => 'asterisk'];
 
 error_reporting(E_ALL);
 set_error_handler(function (int $level, string $text, string $file, int $line) {
@@ -89,7 +90,7 @@ class FreePBX
         [$first, $second] = $arguments + [null, null];
         $trunkIds = array_column($db['trunks'], 'trunkid', 'name');
         $methods = [
-            'get' => fn () => $db['config'][$first],
+            'get' => fn () => ($db['config'] + DEFAULT_CONFIG)[$first],
             'getConfig' => fn () => false,
             'getInfo' => fn () => ['tally' => ['status' => $db['status']]],
             'checkStatus' => fn () => $first !== 'tally' || $db['status'] === MODULE_STATUS_ENABLED,
