@@ -99,7 +99,7 @@ class FreePBX
             'getPJSIPtrunkIDByName' => fn () => ['id' => $trunkIds[$first]],
             'getAllRoutes' => fn () => $db['routes'],
             'getAllUsersByDeviceType' => fn () => [['extension' => '101'], ['extension' => '102']],
-            'getAllUsers' => fn () => $db['users'],
+            'getAllUsers' => fn () => $db['users'] ?? [],
             'getAllCustomDests' => fn () => $db['custom_destinations'],
             'listBackups' => fn () => array_map(fn ($job) => ['name' => $job['name']], $db['backup_jobs']),
             'getAll' => fn () => array_fill_keys($db['backup_jobs'][substr($first, 8)]['modules'], true),
