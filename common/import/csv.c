@@ -59,18 +59,13 @@ static bool measure_cell(struct slice text, char separator, size_t *len)
             !csv_hides_rows((struct slice){text.at, closed}, separator));
 }
 
-static bool is_line_break(char c)
-{
-    return c == '\n' || c == '\r' || c == '\v';
-}
-
 /* Copies a cell without its quotes, and without line breaks at its ends. */
 static size_t unquote(struct slice cell, bool quoted, char text[ESCAPED_CELL_MAX + 1])
 {
     size_t len = 0;
 
     for (size_t i = quoted; i < cell.len - quoted && len < ESCAPED_CELL_MAX; i++) {
-        if (!is_line_break(cell.at[i]))
+        if (cell.at[i] != '\n' && cell.at[i] != '\r' && cell.at[i] != '\v')
             text[len++] = cell.at[i];
         else if (len > 0 && text[len - 1] != '\n')
             text[len++] = '\n';

@@ -52,8 +52,7 @@ struct notes_file_row {
     bool is_unsplit; /* a limit has left several keys together in `of` */
     bool is_invalid_text; /* a cell that would be stored is not UTF-8 */
     const char *detail;   /* what the finding shows in place of the key, or NULL */
-    struct csv_row
-        cells; /* from here on, the members are too large to clear for each row */
+    struct csv_row cells; /* from here on, too large to clear for each row */
     char key[NOTES_FILE_KEY_SIZE];   /* storage for `of`, if it differs from its cell */
     char joined[COLUMN_JOINED_SIZE]; /* storage for `value`, if it is not one cell */
     char message[256];               /* storage for `error` */

@@ -358,15 +358,6 @@ static void split_option(const struct csv_row *header, const char *text,
     }
 }
 
-static size_t parse_column_number(struct slice text)
-{
-    uint64_t number;
-
-    return decimal_parse(text.at, text.len, CSV_COLUMNS_MAX, &number) && number > 0
-               ? number - 1
-               : COLUMNS_NONE;
-}
-
 bool survey_resolve(const struct survey *s, const char *option, const char *text,
                     size_t max, struct column_list *list, struct import_refusal *refusal)
 {
@@ -379,10 +370,11 @@ bool survey_resolve(const struct survey *s, const char *option, const char *text
                              option, max);
     for (size_t i = 0; i < parts.count; i++) {
         const char *part = parts.cell[i].at;
-        size_t column = parse_column_number(parts.cell[i]);
+        uint64_t number = 0;
+        size_t column;
 
-        if (column == COLUMNS_NONE)
-            column = survey_find_title(&s->header, part);
+        (void)decimal_parse(part, parts.cell[i].len, CSV_COLUMNS_MAX, &number);
+        column = number > 0 ? number - 1 : survey_find_title(&s->header, part);
         if (column == COLUMNS_NONE &&
             max_u64(s->header.count, s->width) == CSV_COLUMNS_MAX)
             return import_refuse(
@@ -463,19 +455,14 @@ static size_t count_titles(const struct csv_row *row, const char *option)
     return found;
 }
 
+/* Returns true if the row has a number, or starts with a cell that stands for one. */
 static bool has_number(const struct survey *s, const struct csv_row *row)
-{
-    for (size_t i = 0; i < row->used; i++)
-        if (is_number(s, row->cell[i]))
-            return true;
-    return false;
-}
-
-/* Returns true for a row whose first cell stands for a number, although it has no digit. */
-static bool has_digitless_key(const struct csv_row *row)
 {
     const struct slice text = csv_first_text(row);
 
+    for (size_t i = 0; i < row->used; i++)
+        if (is_number(s, row->cell[i]))
+            return true;
     /* The prefixes * and +* count, but a line of just one star may be decoration. */
     return key_shape_is_error_value(text) || slice_equals(text, "anonymous") ||
            (key_shape_of(text, 0) == KEY_SHAPE_PREFIX && slice_trim(row->raw).len > 1);
@@ -557,7 +544,7 @@ static void find_header(struct survey *s)
     struct csv_row row;
 
     for (size_t i = 0; i <= HEADINGS_MAX && next_titles(s, &lines, &row); i++) {
-        const bool is_data = has_number(s, &row) || has_digitless_key(&row);
+        const bool is_data = has_number(s, &row);
         const bool is_widest = row.filled > widest;
         const size_t weight = is_data || (below_number && !is_widest)
                                   ? 0
@@ -575,7 +562,8 @@ static void find_header(struct survey *s)
             break;
         }
         if (is_data && !key_shape_is_name(csv_first_text(&row)) &&
-            (i > 0 || row.filled > 1 || key_shape_is_phone(csv_first_text(&row))))
+            (i > 0 || row.filled > 1 || key_shape_is_phone(csv_first_text(&row)) ||
+             !slice_starts_with(csv_first_text(&row), "20")))
             break;
         below_number |= is_data || (weight == 0 && slice_has_any(row.raw, SLICE_DIGITS));
         widest = max_u64(widest, row.filled);

@@ -76,6 +76,7 @@ static struct pattern statements[] = {
     {.text = "^MERGE" MODIFIERS "(" NAME GAP "){1,3}USING" SPACE "\\("},
     {.text = "^COPY " TABLE "FROM (stdin|STDIN)"},
     {.text = "^CREATE TABLE (IF NOT EXISTS )?" NAME SPACE "\\(" SPACE NAME GAP NAME},
+    {.text = "^-- (MySQL|MariaDB) dump"}, /* A failed dump has only this comment. */
 };
 
 /* Returns true if the line starts with a number, or leaves a quoted cell open, whose

@@ -330,6 +330,31 @@ Test(importer, keys_that_resemble_a_footer_are_stored)
     expect("201\n202\nFront desk\n", "201=1 202=1 Front desk=1");
 }
 
+Test(importer, in_a_single_column_a_key_of_several_words_is_stored_with_a_warning)
+{
+    options.keys = "as-is";
+    expect("101\nSuite A\n102\n103\n", "101=1 Suite A=1 102=1 103=1 !titles");
+    expect("A1\nA2\nSuite 3\n", "A1=1 A2=1 Suite 3=1 !titles");
+    expect("ACME\nIBM\nDeutsche Bahn\n", "ACME=1 IBM=1 Deutsche Bahn=1 !titles");
+    options.keys = NULL;
+    expect("Key\nsales\nsupport\nNight Shift\n",
+           "sales=1 support=1 Night Shift=1 !titles");
+}
+
+Test(importer, a_last_key_beside_a_word_for_total_is_stored_unless_it_may_count_the_rows)
+{
+    expect("Name,Extension\nAnna,201\nBo,202\nSuma,203\n", "201=Anna 202=Bo 203=Suma");
+    expect("Name,Key\nTaxi,10\nPizza,11\nTotal Energies,12\n",
+           "10=Taxi 11=Pizza 12=Total Energies");
+    expect("Name,Extension\nAnna,201\nBo,202\nTotal,2\n", "201=Anna 202=Bo !total");
+}
+
+Test(importer, a_short_key_above_a_header_is_no_heading_unless_it_may_be_a_year)
+{
+    expect("2026\nNumber,Reason\n" GOOD, "12125550101=a 12125550102=b");
+    expect("1900*\nNumber,Reason\n" GOOD, "1900*=1 " GOOD_NOTES "!word");
+}
+
 Test(importer, surplus_cells_cost_a_row_only_if_a_column_in_use_is_ambiguous)
 {
     expect("Phone,Name,Notes\n2125550101,a,x,y\n2125550102,b,x, y\n",

@@ -133,6 +133,13 @@ Test(staff_lists, row_numbers_addresses_and_outside_numbers_are_no_labels)
     expect("Extension,Room\n201,11\n202,12\n", "201=11 202=12");
 }
 
+Test(staff_lists, logins_and_codes_do_not_compete_with_extensions_under_a_phone_title)
+{
+    expect("Name,Phone,Login\nAnna,201,aberg\nBen,202,blind\n", LABELS);
+    expect("Name,Number,Model\nAnna,201,T46S\nBen,202,T54W\n", LABELS);
+    expect("Name;Telefon;Kostenstelle\nAnna;201;K100\nBen;202;K200\n", LABELS);
+}
+
 Test(staff_lists, several_columns_that_fit_cause_a_question)
 {
     expect("11,Anna,201\n12,Ben,202\n", "?key-column 1 3");

@@ -43,6 +43,7 @@ Test(file_type, sql_is_recognized_whichever_tool_wrote_it)
         "-- phpMyAdmin SQL Dump\n\nSET time_zone = \"+00:00\";\nCREATE TABLE `b` (\n  `n` text\n);",
         "-- MySQL dump 10.13\n--\n/*!40103 SET TIME_ZONE='+00:00' */;\nINSERT INTO `b` VALUES ('1');",
         "/*M!999999\\- enable the sandbox mode */ \n-- MariaDB dump 10.19\nCREATE TABLE `b` (\n  `n` text\n);",
+        "-- MySQL dump 10.13\n--\n/*!40101 SET NAMES utf8 */;\n-- Dump completed",
         "BEGIN TRANSACTION;\nCREATE TABLE IF NOT EXISTS \"b\" (\n\t\"n\"\tTEXT\n);",
         "INSERT INTO \"table\" VALUES('1');",
         "-- 19\" rack\nSET NAMES utf8;\ninsert  into `call log`(`n`,`r`) values ('1','a');",
