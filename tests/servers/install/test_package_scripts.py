@@ -191,6 +191,17 @@ class Configure(ServerTest):
                                              "1: 0100007F:11DD 0100007F:9C40 01 0:0 0:0 0 4103\n")
         check(*direct)
 
+    def test_an_upgrade_only_prints_the_line_while_the_configuration_cannot_be_changed(self):
+        direct, sed = ("127.0.0.1:4573", "agi://127.0.0.1:4573"), f"{self.folder}/bin/sed"
+        self.start_asterisk()
+        # This is how sed fails on a file that is immutable, or a mount point.
+        write(sed, f'#!/bin/sh\n[ "$1" != -i ] || exit 4\nexec {shutil.which("sed")} "$@"\n')
+        os.chmod(sed, 0o755)
+        self.assertEqual(self.upgrade(*direct), [])
+        self.assertIn("\n    allow-user = asterisk\n    allow-user = 4101\n", self.output)
+        os.remove(sed)
+        self.assertEqual(self.upgrade(*direct), ["asterisk", "4101"])
+
     def test_a_reinstallation_restores_a_deleted_configuration_unless_only_instances_run(self):
         self.configure()
         write(f"{self.folder}/var/lib/tally/node.key")
