@@ -1,10 +1,11 @@
 """Runs the commands of deploy/docs/reports.md and replica/REPORTS.md."""
 
 import re
+from pathlib import Path
 
 from support.corrected_calls import billed, calls
 from support.documents import text_of
-from support.harness import call
+from support.harness import TALLYCTL, call, run
 from support.itemized_calls import meter
 from support.limit_callers import LimitCall
 from support.page_examples import manual_page, run_examples
@@ -61,6 +62,18 @@ class BillingPages(TimedTest):
         text = section(REPORTS, "Correct a call").replace("KEY", calls(self.pbx)[0]["key"])
         run_examples(self, self.pbx, text.replace("2026-11-23", "2037-11-01"))
         self.assertEqual(billed(self.pbx), [("201", 3, "added"), ("201", 4, None)])
+
+    def test_waiving_a_night_leaves_the_other_calls(self):
+        for hour, phone, minutes in (1, "203", 1), (3, "203", 2), (4, "203", 3), (4, "201", 4), (7, "203", 5):
+            self.clock.set(NOVEMBER + 19 * DAY + hour * HOUR)
+            meter(self.pbx, phone, minutes, "minutes,per=month", route="abroad")
+        script, = re.findall(r"(?s)```sh\n(.*?)```", section(REPORTS, "Correct a call"))
+        tallyctl = Path(self.folder, "tallyctl")
+        tallyctl.write_text(f'#!/bin/sh\nexec {TALLYCTL} -c {self.pbx.conf} "$@"\n', encoding="utf-8")
+        tallyctl.chmod(0o755)
+        run("sh", "-c", f"PATH={self.folder}:$PATH\n{script.replace('2026-', '2037-')}", env=self.pbx.env)
+        self.assertEqual(billed(self.pbx), [("201", 4, None), ("203", 1, None), ("203", 0, "waived"),
+                                            ("203", 0, "waived"), ("203", 5, None)])
 
     def test_prices(self):
         meter(self.pbx, "201", 4, "minutes,per=month", "prepaid", route="abroad")
