@@ -106,8 +106,13 @@ class Users(ModuleTest):
         self.apply()
         self.assertEqual((self.phone(), self.bill()), (ANNA | {"label": "Imported"}, {"Anne": 3}))
         self.server.ctl("phone", "101", "--label", "Typed")
-        self.rename("Other", "same")
+        self.assertIn("The bills of 101 keep the label Typed", self.rename("Other", "same").messages)
         self.assertEqual(self.phone()["label"], "Typed")
+
+    def test_the_same_person_gets_the_new_name_also_without_names_in_the_console(self):
+        self.rules(labels="")
+        self.assertIn("now name Anne instead of Anna", self.rename("Anne", "same").messages)
+        self.assertEqual(self.bill(), {"Anne": 3})
 
     def test_a_new_user_gets_only_what_the_form_says(self):
         self.rename("Anna", "new")

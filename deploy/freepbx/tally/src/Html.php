@@ -84,8 +84,12 @@ class Html
         return self::tag('div', ['id' => $name], $html);
     }
 
-    /** FreePBX shows the help while the pointer is over the question mark. */
-    public static function field(string $name, string $label, string $controlHtml, string $help): string
+    /**
+     * FreePBX shows the help while the pointer is over the question mark.
+     *
+     * @param int $span How many of the row's 12 columns the label takes.
+     */
+    public static function field(string $name, string $label, string $controlHtml, string $help, int $span = 3): string
     {
         $labelHtml = self::tag('label', ['class' => 'control-label', 'for' => $name], self::text($label)) . ' '
             . self::tag('i', ['class' => 'fa fa-question-circle fpbx-help-icon', 'data-for' => $name], '');
@@ -94,8 +98,9 @@ class Html
             ['id' => "$name-help", 'class' => 'help-block fpbx-help-block'],
             self::text($help)
         );
-        return "<div class=\"element-container\"><div class=\"row form-group\"><div class=\"col-md-3\">$labelHtml</div>"
-            . "<div class=\"col-md-9\">$controlHtml</div></div>"
+        return '<div class="element-container"><div class="row form-group">'
+            . self::tag('div', ['class' => "col-md-$span"], $labelHtml)
+            . self::tag('div', ['class' => 'col-md-' . (12 - $span)], $controlHtml) . '</div>'
             . "<div class=\"row\"><div class=\"col-md-12\">$helpHtml</div></div></div>";
     }
 

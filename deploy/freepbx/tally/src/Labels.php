@@ -93,9 +93,15 @@ class Labels
     /** Returns the label for a display name, or an empty text if the module writes no labels. */
     public function labelFor(string $name): string
     {
+        return $this->isOn() ? self::shorten($name) : '';
+    }
+
+    /** Returns as much of a display name as fits into a label. */
+    public static function shorten(string $name): string
+    {
         // The pattern ends before a continuation byte would be split from its character.
         preg_match('/^.{0,' . self::LABEL_MAX . '}(?![\x80-\xbf])/s', $name, $start);
-        return $this->isOn() ? rtrim($start[0]) : '';
+        return rtrim($start[0]);
     }
 
     /** Records a label that the module has stored with a correction or a removal. */

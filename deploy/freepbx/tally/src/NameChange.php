@@ -8,6 +8,8 @@ namespace FreePBX\modules\Tally;
 class NameChange
 {
     private const FIELD = 'tally_person';
+    /** An extension's page has wider labels than FreePBX's other pages. */
+    private const LABEL_COLUMNS = 4;
     /**
      * Moves the question below FreePBX's field Display Name, and shows it while that differs. For a new user, it clears
      * the tab's lock and minutes, which the administrator can then set again.
@@ -54,7 +56,8 @@ class NameChange
             ['required' => true, 'disabled' => true, 'data-invalid' => 'Choose whether this is the same person.']
         );
         $help = "For a new user, the former one's calls stay on their own row of the bill. This takes effect at once.";
-        return Html::field(self::FIELD, 'Tally: Same Person?', $select, $help) . Html::tag('script', [], self::SCRIPT);
+        return Html::field(self::FIELD, 'Tally: Same Person?', $select, $help, self::LABEL_COLUMNS)
+            . Html::tag('script', [], self::SCRIPT);
     }
 
     public static function isNewUser(string $oldName): bool
@@ -76,15 +79,25 @@ class NameChange
         Messages::add('success', "$phone->name is handed over to " . self::postedName() . '.');
     }
 
-    /** Corrects the label if the user has chosen that. A label that someone has typed stays. */
+    /** Corrects the label if the user has chosen that. A label other than the former display name stays. */
     public function correct(Phone $phone, string $oldName): void
     {
-        [$old, $new] = [$this->labels->labelFor($oldName), $this->labels->labelFor(self::postedName())];
-        if (Request::text(self::FIELD) === 'same' && $new !== $old && ($phone->state()['label'] ?? null) === $old) {
+        [$old, $new] = [Labels::shorten($oldName), Labels::shorten(self::postedName())];
+        if (Request::text(self::FIELD) !== 'same' || $new === $old) {
+            return;
+        }
+        $label = $phone->state()['label'] ?? '';
+        if ($label === '' || $label === $new) {
+            return;
+        }
+        if ($label === $old) {
             $correction = ['label' => $new, 'former_label' => $old];
             $this->pbx->node->request('POST', 'phone/label/correct', ['phone' => $phone->name], $correction);
             $this->labels->adopt($phone, $new);
             Messages::add('success', "The bills of $phone->name now name $new instead of $old.");
+        } else {
+            Messages::add('warning', "The bills of $phone->name keep the label $label, because it differs from the "
+                . 'former display name. To correct it, click Edit label on its page in the console.');
         }
     }
 
