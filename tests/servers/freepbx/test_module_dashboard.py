@@ -49,6 +49,13 @@ class Dashboard(ModuleTest):
         conf.write_text(conf.read_text(encoding="utf-8").replace("allow-user = any", ""), encoding="utf-8")
         self.assertIn("Add the line allow-user = asterisk to [fastagi]", self.findings())
 
+    def test_the_page_has_problems_above_its_forms_and_the_note_about_skipped_checks_below(self):
+        self.machine.apply_config()
+        lock(self.server, "101")
+        page = self.browser.open("tally")
+        texts = ["is locked for toll fraud", "<h2>Outbound rules", "<h2>Destinations", "doctor as its web user"]
+        self.assertEqual(sorted(texts, key=page.index), texts)
+
     def test_the_notification_of_a_task_disappears_only_when_that_task_succeeds(self):
         for task in "read", "write":
             self.machine.evaluate(f"$tally->pbx()->attempt('{task}', fn () => 1 % 0);")

@@ -35,7 +35,7 @@ class MainPage
             $importHtml = $this->renderImport();
             $formsHtml = !$importHtml ? $this->rules->render(Request::has('revision'))
                 : $importHtml . (new MailForm($this->pbx))->render(Request::has('mail_to'));
-            $html = (new Dashboard($this->pbx))->render() . $formsHtml . $this->destinations->renderList();
+            $html = (new Dashboard($this->pbx))->renderAround($formsHtml . $this->destinations->renderList());
             $this->buttons = $importHtml ? ['submit' => 'Import']
                 : ['submit' => $this->rules->submitLabel(), 'reset' => 'Reset'];
         }
