@@ -9,6 +9,7 @@ import math
 import random
 import shutil
 import time
+from functools import partial
 
 import pytest
 
@@ -95,6 +96,13 @@ class Ledger(Cluster):
         random.shuffle(calls)
         return calls
 
+    def kill_during_call(self, office, node):
+        """Kills the node, and ends one of its calls, because the random calls might all outlast the outage."""
+        dialog = office.direct("101", self.new_number("101"))
+        node.kill()
+        talk(dialog)
+        eventually(lambda: office.log_lines("/@report': Connection refused"), 30, "a report fails")
+
     def place(self, calls, stop=None, node=None):
         """Places the calls. Once a third of them have ended, `stop` keeps `node` down until four more have."""
         with concurrent.futures.ThreadPoolExecutor(CONCURRENT) as pool:
@@ -134,12 +142,11 @@ class Ledger(Cluster):
 
         self.place(self.draw_calls(CALLS // 3, CALM_PREPAID))
         self.place(self.draw_calls(CALLS // 3, LATER_PREPAID), type(nodes[0]).stop, nodes[0])
-        self.place(self.draw_calls(CALLS // 3, LATER_PREPAID), type(nodes[1]).kill, nodes[1])
+        self.place(self.draw_calls(CALLS // 3, LATER_PREPAID),
+                   partial(self.kill_during_call, self.offices[1]), nodes[1])
         for office in self.offices:
             office.wait_idle()
             self.assertEqual(office.log_lines("Tally has not confirmed") + office.log_lines("not counted"), [])
-        self.assertTrue(any(office.log_lines("/@report': Connection refused") for office in self.offices),
-                        "no call ended while its node was down")
         self.wait_same(nodes)
 
         ledger = collections.defaultdict(list)
