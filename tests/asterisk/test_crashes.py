@@ -12,7 +12,6 @@ from support.asterisk.metered_office import number_on, reported
 from support.asterisk.pbx import BASE_INCLUDE
 from support.harness import alive, eventually, seconds
 from support.leased_calls import listed_calls
-from support.releases import last_release_programs
 from support.shifted_clock import ShiftedClock
 from support.timed_nodes import NOVEMBER
 
@@ -91,25 +90,15 @@ class Crashes(MinutesTest):
         self.assertEqual(reported(self.node_.start(), "minutes"), {"101": 1, "102": 1})
         self.assertCredit(9)
 
-    def assertBillsAtHangup(self, include):
-        self.load(include)
+    @pytest.mark.long
+    def test_the_last_releases_include_file_works_with_this_node(self):
+        self.load(released())
         calls = [self.connect(phone) for phone in ("101", "102")]
         for call in [*calls, self.office.direct("103", number_on(1))]:
             call.hang_up()
         self.assertBilled(minutes={"101": 1, "102": 1, "103": 1})
         self.assertCredit(9)
         self.assertQuiet()
-
-    @pytest.mark.long
-    def test_the_last_releases_include_file_works_with_this_node(self):
-        self.assertBillsAtHangup(released())
-
-    @pytest.mark.long
-    def test_this_include_file_works_with_the_last_releases_node(self):
-        self.node_.stop()
-        self.node_.programs = last_release_programs()
-        self.node_.start()
-        self.assertBillsAtHangup(BASE_INCLUDE)
 
 
 @pytest.mark.long

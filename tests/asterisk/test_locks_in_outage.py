@@ -51,7 +51,9 @@ class Shared:
         self.node_.ctl("lock", "102", "--force")
         lock(self.node_, "103")
         self.node_.ctl("unlock", "103")
-        for outage in lambda: None, self.freeze, self.node_.kill:
+        # FreePBX 16 applies the rules in a Macro(), where a request has no timeout; see freepbx.md.
+        freezes = () if self.release == 16 else (self.freeze,)
+        for outage in lambda: None, *freezes, self.node_.kill:
             outage()
             for phone in "101", "102":
                 self.assertEqual(self.refusal(phone), LOCKED)
