@@ -78,7 +78,7 @@ def single_calls_when_saturated(report, settings, servers) -> None:
     p50 = collections.defaultdict(Series)
     with contextlib.ExitStack() as loops:
         for cpu in os.sched_getaffinity(0):
-            loops.callback(end, begin(["taskset", "--cpu-list", cpu, "sh", "-c", "while :; do :; done"]))
+            loops.callback(end, begin("taskset", "--cpu-list", cpu, "sh", "-c", "while :; do :; done"))
         for number in range(settings.rounds):
             report.say(f"hits on a saturated machine, round {number + 1} of {settings.rounds}")
             for server_of in reversed(servers) if number % 2 else servers:
