@@ -84,7 +84,7 @@ class SharedBuild(Scratch):
 class ConfiguredDirectory(Scratch):
     """Runs the scripts of README's commands after a plain `cmake -B build`, on a project that compiles nothing."""
 
-    PROJECT = """cmake_minimum_required(VERSION 3.20)
+    PROJECT = """cmake_minimum_required(VERSION 3.25)
         project(small C)
         enable_testing()
         foreach(name tallyd tallyctl agicall)
