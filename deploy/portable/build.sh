@@ -20,9 +20,9 @@ bundle_libraries() {
     printf 'library\tDebian package\tversion\tsource package\tsource version\n' >"$bundled/versions.tsv"
     needed=$(env -u LD_LIBRARY_PATH -u LD_PRELOAD ldd "$1"/bin/* "$1"/sbin/*)
     case $needed in *'not found'*) die "ldd cannot find a library: $needed" ;; esac
-    # glibc loads libgcc_s on demand, when a thread exits early.
+    # glibc loads libgcc_s on demand, when a thread exits early. Take the system's, which a compiler need not use.
     for library in $(printf '%s\n' "$needed" | sed -n 's|^\t.* => \(/[^ ]*\) .*|\1|p' | grep -v "/${loader##*/}\$" | sort -u) \
-        "$loader" "$(cc -print-file-name=libgcc_s.so.1)"; do
+        "$loader" "$(dirname "$(readlink -f "$loader")")/libgcc_s.so.1"; do
         package=$(owner_of "$library")
         [ -n "$package" ] || die "$library belongs to no Debian package, so its license and version are unknown"
         ! readelf -d "$library" | grep -q '(RUNPATH)' || die "$library has a RUNPATH, so it would load the host's libraries"
