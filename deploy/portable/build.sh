@@ -20,7 +20,7 @@ bundle_libraries() {
     printf 'library\tDebian package\tversion\tsource package\tsource version\n' >"$bundled/versions.tsv"
     needed=$(env -u LD_LIBRARY_PATH -u LD_PRELOAD ldd "$1"/bin/* "$1"/sbin/*)
     case $needed in *'not found'*) die "ldd cannot find a library: $needed" ;; esac
-    # glibc loads libgcc_s on demand, when a thread exits early. Take the system's, which a compiler need not use.
+    # glibc loads libgcc_s on demand, when a thread exits early. Bundle the system's copy, not the compiler's.
     for library in $(printf '%s\n' "$needed" | sed -n 's|^\t.* => \(/[^ ]*\) .*|\1|p' | grep -v "/${loader##*/}\$" | sort -u) \
         "$loader" "$(dirname "$(readlink -f "$loader")")/libgcc_s.so.1"; do
         package=$(owner_of "$library")
