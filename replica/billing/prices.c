@@ -132,6 +132,18 @@ json_t *prices_notes_json(const struct prices *prices)
     return notes;
 }
 
+bool prices_apply_at(const struct prices *prices, const char *site)
+{
+    for (size_t i = 0; i < prices->count; i++) {
+        const struct price *price = &prices->at[i];
+
+        if (price_is_valid(price) &&
+            (*price->site == '\0' || strcmp(price->site, site) == 0))
+            return true;
+    }
+    return false;
+}
+
 bool prices_are_set(const struct prices *prices)
 {
     for (size_t i = 0; i < prices->count; i++)

@@ -53,6 +53,8 @@ json_t *price_note_json(const struct price *price);
 json_t *prices_notes_json(const struct prices *prices);
 /* Returns true once any valid price is set. */
 bool prices_are_set(const struct prices *prices);
+/* Returns true if any valid price is the site's own, or is for all sites. */
+bool prices_apply_at(const struct prices *prices, const char *site);
 
 /* Returns the last price with exactly this site and route that starts at or before the time, or NULL. */
 const struct price *prices_find_own(const struct prices *prices, const char *site,

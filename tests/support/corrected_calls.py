@@ -56,10 +56,10 @@ class CorrectionTest(TimedTest):
         quotas = MINUTES.format(phone), *(f"{quota},of={phone}" for quota in quotas)
         self.assertEqual(report(self.pbx, call_id, seconds, *quotas, **options), "FINAL")
 
-    def lease(self, call_id, seconds, phone="201"):
+    def lease(self, call_id, seconds, phone="201", unit=60):
         before = self.pbx.status()["log"]["end"]
-        allowed(self.pbx, f"lock=,:meter,{MINUTES.format(phone)},unit=60,granted=0,id={call_id},details=/{call_id}",
-                seconds)
+        meter = f"{MINUTES.format(phone)},unit={unit},granted=0,id={call_id},details=/{call_id}"
+        allowed(self.pbx, f"lock=,:meter,{meter}", seconds)
         eventually(lambda: self.pbx.status()["log"]["end"] > before, 30, "the lease is logged")
 
     def key(self, index=0, command="bill --by call"):

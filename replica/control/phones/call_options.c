@@ -9,7 +9,9 @@
 #include "common/request/call_report.h"
 #include "common/request/note_validation.h"
 #include "common/rules/quota_names.h"
+#include "common/text/time_text.h"
 #include "replica/control/phones/phone_request.h"
+#include "replica/control/phones/price_list.h"
 #include "replica/history/call_note.h"
 #include "replica/output/json_get.h"
 #include "replica/phones/phone_verdict.h"
@@ -18,6 +20,7 @@
 enum { FUTURE_MS = 60 * 1000 };
 /* This is in 2001. A time in seconds would be far below it. */
 #define EARLIEST_MS UINT64_C(1000000000000)
+#define YEAR_MS     (UINT64_C(365) * 24 * 3600 * 1000)
 
 /* Each parser returns NULL, or else a static message that says what was expected. */
 
@@ -187,6 +190,57 @@ static const char *parse_added(const json_t *json, uint64_t now_ms,
     return NULL;
 }
 
+/* A past call with the wrong year is either in the future or at least a year old. */
+static bool check_year(const struct control_view *view, const struct call_note *note,
+                       json_t **response)
+{
+    char time[TIME_TEXT_SIZE], cause[64];
+
+    if (note->time_ms + YEAR_MS > core_wall(view->core))
+        return true;
+    time_text_plain(note->time_ms, time);
+    snprintf(cause, sizeof cause, "%.19s is more than a year ago", time);
+    *response = phone_request_obstacle("too_old", "nothing was changed", cause,
+                                       "Check the year", "force");
+    return false;
+}
+
+/* One call without a price would leave the phone's whole bill without a charge. */
+static bool check_price(const struct control_view *view, const struct call_note *note,
+                        json_t **response)
+{
+    char site[SITE_PREFIX_SIZE], route[PRICE_ROUTE_SIZE] = PRICE_NO_ROUTE, cause[64];
+    struct call_details call;
+    struct prices prices;
+    bool ok = price_list_read(view->core, &prices, response);
+
+    (void)call_details_parse(note->details, strlen(note->details), &call);
+    (void)site_prefix_of_name((struct slice){note->phone, strlen(note->phone)}, site);
+    if (call.route.len > 0)
+        (void)price_parse_route(call.route, route);
+    if (ok && prices_apply_at(&prices, site) &&
+        prices_find(&prices, site, route, UINT64_MAX) == NULL) {
+        snprintf(cause, sizeof cause, "the route %s has no price", route);
+        *response = phone_request_obstacle(
+            "no_price", "nothing was changed",
+            call.route.len > 0 ? cause : "the call has no route, and so no price",
+            "Name a route that has a price, or set the missing price first", NULL);
+        ok = false;
+    }
+    prices_clear(&prices);
+    return ok;
+}
+
+/* Refuses what is probably a typing error. Asterisk's own command for a lost report has none. */
+static bool is_plausible(const struct control_view *view, const json_t *json,
+                         const struct call_note *note, json_t **response)
+{
+    return note->origin == CALL_ADDED_BY_ID ||
+           ((json_get_true(json, "force") || check_year(view, note, response)) &&
+            (strcmp(note->quota, MINUTES_QUOTA) != 0 ||
+             check_price(view, note, response)));
+}
+
 bool call_options_of_add(const struct control_view *view, const json_t *json,
                          json_t *change, json_t **response)
 {
@@ -204,7 +258,8 @@ bool call_options_of_add(const struct control_view *view, const json_t *json,
         !is_valid(call_note_format(&note, value) > TEXT_MAX_BYTES
                       ? "the phone's name is too long to store the call"
                       : NULL,
-                  response))
+                  response) ||
+        !is_plausible(view, json, &note, response))
         return false;
     *response = NULL;
     return json_object_update_new(change,

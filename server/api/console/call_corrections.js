@@ -69,7 +69,7 @@ function open(title, call, save) {
     fields.waive.checked = /waived/.test(call.corrected);
     fields.undo.hidden = !call.corrected;
     openDialog(dialog, () => save(false).catch(error => {
-        if (problemType(error) !== "overlaps")
+        if (!["overlaps", "too_old"].includes(problemType(error)))
             throw error;
         return ask(refusalText(error)) ? save(true) : false;
     }));

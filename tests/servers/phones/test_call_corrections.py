@@ -58,6 +58,13 @@ class Changes(CorrectionTest):
         correct(self.pbx, f"{key} --undo --waive --seconds 200")
         self.assertEqual(billed(self.pbx), [("201", 4, "length"), ("201", 2, None)])
 
+    def test_an_estimate_of_one_second_keeps_the_unit_of_its_meter(self):
+        self.lease("c1", 0, unit=1)
+        self.clock.elapse(HOUR)
+        self.assertEqual(billed(self.pbx), [("201", 1, None)])
+        correct(self.pbx, f"{self.key()} --seconds 300")
+        self.assertEqual(billed(self.pbx), [("201", 300, "length")])
+
     def test_mistakes_are_named(self):
         self.report("c1", 60)
         key = self.key()
@@ -93,6 +100,26 @@ class Additions(CorrectionTest):
         forced = self.key(1)
         self.assertEqual([correct(self.pbx, f"{forced} --undo")["call"] for _ in range(2)], [None, None])
         self.assertEqual(billed(self.pbx), [("201", 0, None)])
+
+    def test_a_route_without_a_price_is_refused_once_the_phone_has_prices(self):
+        mistyped = self.addition(3000, 60).replace("abroad", "abraod")
+        self.pbx.ctl("price", "national", "0.15", "CHF", "--prefix", "b-")
+        correct(self.pbx, f"{correct(self.pbx, mistyped)['key']} --undo")
+        self.pbx.ctl("price", "abroad", "0.50", "EUR")
+        self.assertIn("the route abraod has no price", refusal(self.pbx, mistyped))
+        self.assertIn("the call has no route", refusal(self.pbx, mistyped.replace(" --route abraod", "")))
+        self.assertEqual(billed(self.pbx), [])
+        correct(self.pbx, mistyped + " --name sim7")
+        correct(self.pbx, self.addition(2000, 60))
+        self.assertEqual(rows(self.pbx, "bill --prices")[-1]["charge"], "0.50")
+        # Asterisk's own command for a lost report has no typing error.
+        self.assertTrue(correct(self.pbx, mistyped + " --id c1 --cdr 1798800000.1")["changed"])
+
+    def test_a_call_with_last_years_date_needs_force(self):
+        self.assertTrue(correct(self.pbx, self.addition(364 * DAY, 60))["changed"])
+        mistyped = self.addition(365 * DAY + 600, 60)
+        self.assertIn("more than a year ago", refusal(self.pbx, mistyped))
+        self.assertTrue(correct(self.pbx, mistyped + " --force")["changed"])
 
     def test_a_call_that_was_moved_or_waived_is_not_missing(self):
         self.report("c1", 125, ago=500)
@@ -207,7 +234,7 @@ class Years(CorrectionTest):
             self.clock.elapse(days * DAY)
             self.pbx.log_other_traffic(4000)
         self.assertEqual(correct(self.pbx, f"{key} --to 202")["warnings"][0]["type"], "reprint")
-        correct(self.pbx, added)
+        correct(self.pbx, added + " --force")
         for _ in "running", "stopped":
             for phone, amounts in ("201", []), ("202", [4, 3, 1]):
                 for command, member in ((f"bill --of {phone} --month 2037-11 --by call", "minutes"),
