@@ -77,6 +77,8 @@ static struct pattern statements[] = {
     {.text = "^COPY " TABLE "FROM (stdin|STDIN)"},
     {.text = "^CREATE TABLE (IF NOT EXISTS )?" NAME SPACE "\\(" SPACE NAME GAP NAME},
     {.text = "^-- (MySQL|MariaDB) dump"}, /* A failed dump has only this comment. */
+    /* This is the whole dump of an empty SQLite database. */
+    {.text = "^BEGIN TRANSACTION;" SPACE "COMMIT;"},
 };
 
 /* Returns true if the line starts with a number, or leaves a quoted cell open, whose

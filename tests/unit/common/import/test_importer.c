@@ -300,6 +300,18 @@ Test(importer, titles_and_totals_do_not_silently_become_notes)
     expect("Gutschein,Stand\n", "Gutschein=Stand !titles");
 }
 
+Test(importer, a_last_name_with_the_word_total_needs_a_sum_to_be_left_out)
+{
+    options.keys = "as-is";
+    expect("Acme Ltd,a\nShell,b\nTotal Energies,c\n",
+           "Acme Ltd=a Shell=b Total Energies=c");
+    expect("Acme Ltd\nShell\nTotal Energies\n", "Acme Ltd=1 Shell=1 Total Energies=1");
+    expect("Acme Ltd,2\nShell,3\nTotal Sales,5\n", "Acme Ltd=2 Shell=3 !total");
+    options.key = "1";
+    expect("Acme Ltd,2125550101\nTotal Energies,2125550102\n",
+           "Acme Ltd=2125550101 Total Energies=2125550102");
+}
+
 Test(importer, footers_do_not_silently_become_vouchers)
 {
     options.keys = "as-is";

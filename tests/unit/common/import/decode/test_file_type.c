@@ -45,6 +45,7 @@ Test(file_type, sql_is_recognized_whichever_tool_wrote_it)
         "/*M!999999\\- enable the sandbox mode */ \n-- MariaDB dump 10.19\nCREATE TABLE `b` (\n  `n` text\n);",
         "-- MySQL dump 10.13\n--\n/*!40101 SET NAMES utf8 */;\n-- Dump completed",
         "BEGIN TRANSACTION;\nCREATE TABLE IF NOT EXISTS \"b\" (\n\t\"n\"\tTEXT\n);",
+        "BEGIN TRANSACTION;\r\nCOMMIT;",
         "INSERT INTO \"table\" VALUES('1');",
         "-- 19\" rack\nSET NAMES utf8;\ninsert  into `call log`(`n`,`r`) values ('1','a');",
         "/*\n 2027-01-03\n*/\r\nLOCK TABLES b WRITE;\r\nINSERT IGNORE INTO b (n)\r\nVALUES\r\n('1');",
