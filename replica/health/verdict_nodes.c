@@ -380,7 +380,7 @@ void verdict_nodes_check(const json_t *status, verdict_report_fn *report, void *
     if (json_get_true(nodes, "to_merge"))
         report(
             arg, VERDICT_ATTENTION,
-            "this node's merge is unfinished: its earlier lists, locks and credit may not be in force",
+            "this node's merge is unfinished: its earlier lists, allowances and credit may not be in force",
             "unless it is still running, complete it with:\n" CLUSTER_JOIN_MERGE_COMMAND);
     else if (json_get_true(nodes, "to_add"))
         report(arg, VERDICT_ATTENTION,

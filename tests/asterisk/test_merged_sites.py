@@ -93,11 +93,11 @@ class SameExtensions(MergeTest):
         self.talk(at_branch, "b-", call_forward="103")
         self.assertIn("a phone 101", self.join(branch, head, "--merge", code=1))
 
-        at_branch.use(branch, **self.RULES | {"TALLY_SITE": "b-", "TALLY_PREPAID": "101,102"})
+        branch.ctl("lock", "b-102", "--force")
+        at_branch.use(branch, **self.RULES, TALLY_SITE="b-")
         self.assertRefused(at_branch, "101", "102")
         self.talk(at_branch, "b-", direct="103")
         self.join(branch, head, "--merge", "--prefix", "b-")
-        at_branch.use(branch, **self.RULES, TALLY_SITE="b-")
 
         self.talk(at_head, "", transferred_blindly="101", forwarded="103")
         self.talk(at_branch, "b-", transferred_blindly="101", forwarded="103")

@@ -61,6 +61,11 @@ bool cluster_join_is_staged(void)
     return staged_mode() != CLUSTER_JOIN_MODES;
 }
 
+bool cluster_join_stages_merge(void)
+{
+    return staged_mode() == CLUSTER_JOIN_MERGE;
+}
+
 /* ---- the former log ---- */
 
 static const char *join_path(const char *dir, const char *name, char path[PATH_SIZE])

@@ -62,6 +62,7 @@ enum cluster_join_mode {
 enum err cluster_join_stage(const struct roster *roster, const struct public_key *self,
                             enum cluster_join_mode mode, const char *marker);
 bool cluster_join_is_staged(void);
+bool cluster_join_stages_merge(void);
 /* Recreates the log directory if a crash during a join left the node without one. Call
  * before opening the log. */
 void cluster_join_repair_log_dir(void);

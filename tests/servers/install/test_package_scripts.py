@@ -80,7 +80,7 @@ class Purge(JoinTest):
         # These exist only if a join or a write was interrupted.
         shutil.copytree(second.file("old"), second.file("old2"))
         for name in ("entry.keep", "entry.drop", "entry.add", "entry.add.new", "node.key.next", "old2/to-add",
-                     "entry.merge", "old2/to-merge", "renumber", "log.going/0000000000000001.log"):
+                     "entry.merge", "old2/to-merge", "former-locks", "renumber", "log.going/0000000000000001.log"):
             write(second.file(name))
         write(second.file("member-levels"))  # Only an old state directory has this file.
         for state in (first.state, second.state, restored):

@@ -223,7 +223,7 @@ static enum ctl_exit add_former_log(const char *dir, struct carry *carry)
         code = merge_finish(merge);
     if (code != CTL_OK && !merge->awaits_decision && cluster_join_is_to_merge(dir))
         ctl_complain(
-            "the merge is unfinished, so some of this machine's lists, locks and "
+            "the merge is unfinished, so some of this machine's lists, allowances and "
             "credit may not be in force. Nothing is lost. To resume, run: " CLUSTER_JOIN_MERGE_COMMAND);
     carry->added->was_merged |= merge->plan == MERGE_PLAN_DONE;
     if (code == CTL_OK && merge->plan == MERGE_PLAN_MERGE) {

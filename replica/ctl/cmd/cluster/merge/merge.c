@@ -54,8 +54,8 @@ static bool print_obstacles(const struct merge_advice *advice, bool has_new_pref
     if (is_forced || (advice->shared == 0 && !has_problem))
         return false;
     ctl_complain(
-        "this node has joined, but nothing is merged yet, so its lists, locks and "
-        "credit are not in force");
+        "this node has joined, but nothing is merged yet, so its lists, allowances "
+        "and credit are not in force");
     merge_advice_print_choices(advice);
     return true;
 }
