@@ -25,13 +25,22 @@ bool phone_removal_read(struct phone_removal *removal, const struct phone_reques
 
 /* Checks the rights for every deletion. `refusal` is as for token_may(), but not NULL. */
 bool phone_removal_is_authorized(const struct phone_removal *removal, json_t **refusal);
-/* Checks the same rights for the undo of the phone's removal, which restores its label. */
+/* Checks the same rights for the undo of the phone's removal, which restores its label and settings. */
 bool phone_removal_may_undo(const struct phone_request *r, json_t **refusal);
 /* Returns false, and sets *refusal, unless the phone can be removed now. `billed` is the quota of
  * its check-out, and left_ms as in struct stay_note. */
 bool phone_removal_is_possible(const struct phone_removal *removal,
                                const struct stay_quota *billed, uint64_t left_ms,
                                json_t **refusal);
+
+/* Describes the settings that the removal will delete, as in struct stay_note. */
+void phone_removal_save_settings(const struct phone_removal *removal,
+                                 char text[STAY_SETTINGS_SIZE]);
+/* Sets *write to the next of those settings that an unfinished undo restores. Returns false if none
+ * remains. */
+bool phone_removal_next_restoration(const struct phone_request *r,
+                                    const struct stay_note *note,
+                                    struct phone_write *write);
 
 /* Sets *write to the next deletion that the note calls for. Returns false if none remains. */
 bool phone_removal_next(const struct phone_removal *removal, const struct stay_note *note,

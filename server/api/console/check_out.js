@@ -196,7 +196,7 @@ export async function confirmUndoCheckOut(of, stay, isFresh = false) {
             ? ", but it is too late to restore its credit and totals."
             : ", with the totals that the check-out cleared."),
         isUsed === null && `Any calls since then become part of it, which joins two ${whose} bills.`,
-        stay.removed && "The former user's label returns. Set their lock and allowances again."];
+        stay.removed && "The former user's label, lock and allowances return."];
 
     if (isFresh && isUsed === false)
         return undoCheckOut(of, stay);

@@ -159,11 +159,38 @@ class Removals(FrontDesk):
         self.assertIn("Remove the phone again", self.ctl("check-out 201"))
         self.assertEqual(self.phone("201")["label"], "Ann Lee")
 
-    def test_an_undo_reopens_the_stay_and_says_what_it_does_not_restore(self):
+    def settings(self, phone):
+        described = self.phone(phone)
+        return bool(described["manual_lock"]), {each["name"]: each["max"] for each in described["allowances"]}
+
+    def test_an_undo_restores_the_stay_the_lock_and_the_allowances(self):
         self.employ("201")
+        self.ctl("phone 201 --calls unlimited")
         self.ctl("phone 201 --remove")
-        self.assertIn("but not the phone's lock", self.ctl("check-out 201 --undo"))
+        self.assertNotIn("warning", self.ctl("check-out 201 --undo"))
         self.assertEqual((self.stays("201", "to_bill"), self.totals("201")), ([(7,)], {"minutes": 7, "outbound": 1}))
+        self.assertEqual(self.settings("201"), (True, {"minutes": 100, "outbound": None}))
+        self.dial("201", outcome="locked", **RULES)
+        self.ctl("unlock 201")
+        self.ctl("check-out 201 --undo")
+        self.assertFalse(self.settings("201")[0])
+
+    def test_an_undo_keeps_the_settings_that_were_made_since_the_removal(self):
+        self.employ("201")
+        self.ctl("unlock 201")
+        self.ctl("phone 201 --remove --label Bo")
+        self.ctl("phone 201 --minutes 50")
+        self.ctl("lock 201")
+        self.ctl("check-out 201 --undo")
+        self.assertEqual(self.settings("201"), (True, {"minutes": 50}))
+
+    def test_an_undo_needs_the_rights_to_the_settings_that_it_restores(self):
+        self.employ("201")
+        self.ctl("phone 201 --calls 5")
+        self.ctl("phone 201 --remove")
+        for user in "no-write-TALLY_lock", "office":  # The office may not correct outbound.
+            self.http("POST", "phone/check-out/undo?phone=201", code=403, user=user)
+        self.assertEqual(self.settings("201"), (False, {}))
 
 
 class LaterMonth(TimedTest):
