@@ -13,6 +13,9 @@ const struct finding_type finding_types[FINDING_KINDS] = {
                           "if it is a phone, use --keys as-is"},
     [FINDING_TOTAL] = {"total", "a total, a heading or a footer in place of a key",
                        "if it is a key, add its note separately"},
+    [FINDING_REMOVED_USER] =
+        {"removed_user", "a user who was removed from that phone",
+         "correct the file, or label the phone by hand if they have returned"},
     [FINDING_EXPIRED] = {"expired", "an expiry time in the past", ""},
     [FINDING_MALFORMED] = {"malformed", "an invalid format", ""},
     [FINDING_DAMAGED] = {"damaged", "a number that a spreadsheet has damaged",

@@ -12,6 +12,7 @@ enum finding_kind {
     FINDING_WORD,
     FINDING_NO_PHONE,
     FINDING_TOTAL,
+    FINDING_REMOVED_USER,
     /* These lines are refused. */
     FINDING_EXPIRED,
     FINDING_MALFORMED,

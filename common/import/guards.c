@@ -42,6 +42,7 @@ static bool check_content(struct importer *im)
                              name);
     /* An export of no notes is valid, and has nothing to write. */
     if (!is_empty || im->findings.refused > 0 ||
+        im->findings.kind[FINDING_REMOVED_USER].count > 0 ||
         (rows->format == NOTES_FILE_EXPORT && im->survey.rows == 0))
         return true;
     if (rows->format == NOTES_FILE_LIST && import_is_of_labels(&im->options))

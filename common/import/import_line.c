@@ -1,10 +1,12 @@
 #include "common/import/import_line.h"
 
+#include <jansson.h>
 #include <stdio.h>
 
 #include "common/conf/datetime.h"
 #include "common/request/key.h"
 #include "common/request/note_validation.h"
+#include "common/rules/phone_labels.h"
 
 static struct voter_text text_of(const struct notes_file *source, struct slice text)
 {
@@ -75,11 +77,42 @@ static void keep_key_as_is(const struct notes_file *source, struct import_line *
         l->row.finding = FINDING_PHONE_OR_CODE;
 }
 
+/* A staff list that predates a removal would bill the next user's calls to the removed one. */
+static bool restores_removed_user(const struct notes_file *source,
+                                  const struct import_line *l)
+{
+    const json_t *phones = source->options->removed_labels;
+    char phone[KEY_ESCAPED_SIZE];
+    struct key_spellings all;
+
+    if (json_object_size(phones) == 0 || l->request.of.len == 0 ||
+        !slice_equals(l->row.name, PHONE_LABELS_LIST))
+        return false;
+    key_spellings(&l->request, &all);
+    for (size_t i = 0; i < all.count; i++) {
+        const json_t *labels;
+
+        if (all.released_is_lossy && i == all.released)
+            continue; /* That spelling is another phone's. */
+        key_escape(all.key[i].bytes, all.key[i].len, phone);
+        labels = json_object_get(phones, phone);
+        for (size_t j = 0; j < json_array_size(labels); j++)
+            if (slice_equals(l->row.value, json_string_value(json_array_get(labels, j))))
+                return true;
+    }
+    return false;
+}
+
 void import_line_parse(const struct notes_file *source, struct import_line *line)
 {
     line->error[0] = '\0';
     line->ends_ms = 0;
     line->accepted = line->row.skipped == NULL && import_line_make_request(source, line);
+    if (line->accepted && restores_removed_user(source, line)) {
+        line->accepted = false;
+        line->row.skipped = "its user was removed from the phone";
+        line->row.finding = FINDING_REMOVED_USER;
+    }
     if (line->accepted && source->format == NOTES_FILE_LIST &&
         import_confirms_keys(source->options) && !import_is_of_labels(source->options))
         keep_key_as_is(source, line);

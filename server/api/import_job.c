@@ -91,6 +91,17 @@ static json_t *next_json(struct slice *rest)
     return json_loadb(start, (size_t)(end - start), 0, NULL);
 }
 
+/* Removes the last line, and the line break before it. Returns NULL unless the line is JSON. */
+static json_t *take_trailer(struct slice *rest)
+{
+    const char *end = rest->at + rest->len, *start = memrchr(rest->at, '\n', rest->len);
+
+    if (start == NULL)
+        return NULL;
+    rest->len = (size_t)(start - rest->at);
+    return json_loadb(start, (size_t)(end - start), 0, NULL);
+}
+
 static bool add_stored(struct importer *im, struct slice *rest, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -122,11 +133,12 @@ static void record_key(void *keys, const char *name, const struct msg_request *r
 bool import_job_run(const void *unused, char *input, size_t len, FILE *output)
 {
     struct slice rest = {input, len};
-    json_t *header = next_json(&rest);
+    json_t *header = next_json(&rest), *removed_labels = take_trailer(&rest);
     struct settings settings = {
         .options = {.name = json_get_text(header, "name", ""),
                     .country = (unsigned)json_get_unsigned(header, "country"),
                     .now_ms = clock_wall_ms(),
+                    .removed_labels = removed_labels,
                     .over_http = true,
                     .list_unknown = true}};
     json_t *keys = json_object();
@@ -149,6 +161,7 @@ bool import_job_run(const void *unused, char *input, size_t len, FILE *output)
     written = keys != NULL && import_json_write(&im, planned, keys, output);
     json_decref(keys);
     importer_free(&im);
+    json_decref(removed_labels);
     json_decref(header);
     return written;
 }

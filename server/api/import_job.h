@@ -1,5 +1,6 @@
 /* server/api/import_job.h: The job that plans an import in a helper process. Its input is a
- * line of JSON with the options, and then the request's body. Its output is the response. */
+ * line of JSON with the options, the request's body, a line break, and the JSON of
+ * import_options.removed_labels. Its output is the response. */
 #ifndef SERVER_API_IMPORT_JOB_H
 #define SERVER_API_IMPORT_JOB_H
 #include <jansson.h>

@@ -6,6 +6,7 @@
 #include "common/base/clock.h"
 #include "common/import/decode/encoding.h"
 #include "common/request/verb.h"
+#include "common/rules/phone_labels.h"
 #include "replica/output/json_get.h"
 
 enum {
@@ -80,6 +81,11 @@ void imports_admit(struct job_queue *queue, struct import_upload *upload,
     else if (job_queue_admit(queue, queued))
         begin_input(queued, import_job_header(name, conf->country, query));
     json_decref(query);
+    upload->removed_labels = json_object();
+    if (queued->code == 0 && strcmp(name, PHONE_LABELS_LIST) == 0 &&
+        (upload->state_request = json_pack("{s:s, s:O}", "do", "removed-labels", "token",
+                                           json_object_get(call, "token"))) == NULL)
+        job_queue_fail(queued, 503, "out of memory");
 }
 
 bool imports_receive(struct import_upload *upload, const char *bytes, size_t len)
@@ -94,4 +100,37 @@ bool imports_receive(struct import_upload *upload, const char *bytes, size_t len
     else if (!helper_job_append(&queued->job, bytes, len))
         job_queue_fail(queued, 503, "out of memory");
     return clock_mono_ms() < upload->deadline_ms;
+}
+
+void imports_add_page(struct import_upload *upload, json_t *response)
+{
+    if (json_object_update(upload->removed_labels, json_object_get(response, "labels")) !=
+            0 ||
+        json_object_set(upload->state_request, "after",
+                        json_object_get(response, "last")) != 0)
+        job_queue_fail(&upload->queued, 503,
+                       "the phones' removals could not be read: try again");
+    if (!json_get_true(response, "more"))
+        json_decrefp(&upload->state_request);
+}
+
+void imports_start(struct job_queue *queue, struct import_upload *upload,
+                   struct MHD_Connection *connection)
+{
+    struct queued_job *queued = &upload->queued;
+    char *trailer = json_dumps(upload->removed_labels, JSON_COMPACT);
+
+    if (trailer != NULL && helper_job_append(&queued->job, "\n", 1) &&
+        helper_job_append(&queued->job, trailer, strlen(trailer)))
+        job_queue_start(queue, queued, connection);
+    else
+        job_queue_fail(queued, 503, "out of memory");
+    free(trailer);
+}
+
+void imports_release(struct import_upload *upload)
+{
+    job_queue_release(&upload->queued);
+    json_decrefp(&upload->removed_labels);
+    json_decrefp(&upload->state_request);
 }

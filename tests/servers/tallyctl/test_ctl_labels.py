@@ -60,6 +60,35 @@ class Labels(FrontDesk):
         path.write_text(text, "ascii")
         return self.server.ctl("notes", "phone-labels", "--import", str(path), "--yes", *options, check=False)
 
+    def test_a_stale_list_gives_no_phone_back_to_a_removed_user(self):
+        staff = "Extension,Name\n201,Anna\n202,Ben\n203,Cleo\n0305550100,Dan\n"
+        self.load(staff)
+        self.label("202", "Carla", "--remove")
+        self.label("202", "Eve", "--remove")
+        self.label("203", "Cleo", "--remove")
+        self.output("phone 0305550100 --remove")
+        for options in (), ("--replace",):
+            done = self.load(staff.replace("Anna", "Ann"), *options)
+            self.assertEqual((done.returncode, self.stored()), (0, {"201": "Ann", "202": "Eve", "203": "Cleo"}))
+            self.assertRegex(done.stderr, "left out 2 lines with .* removed .*line 3: 202; line 5: 0305550100")
+        self.assertEqual((self.load("Extension,Name\n202,Carla\n").returncode, self.stored()["202"]), (0, "Eve"))
+
+        plan = self.http("POST", "imports/phone-labels", staff.encode())
+        self.assertEqual([note["value"] for note in plan["notes"]], ["Anna", "Cleo"])
+        self.assertEqual([(each["kind"], each["outcome"], each["count"]) for each in plan["findings"]],
+                         [("removed_user", "skipped", 2)])
+        self.assertEqual(sorted(self.phone("202")["removed_labels"]), ["Ben", "Carla"])
+        self.assert_described()
+
+    def test_a_removed_user_can_get_another_phone_or_return_by_hand(self):
+        self.label("202", "Ben")
+        self.output("phone 202 --remove")
+        self.assertEqual(self.load("Extension,Name\n201,Ben\n").stderr, "")
+        self.label("202", "Ben")
+        for name in "Ben", "Eve", "Ben":
+            self.assertEqual(self.load(f"Extension,Name\n202,{name}\n").stderr, "")
+            self.assertEqual(self.stored(), {"201": "Ben", "202": name})
+
     def test_an_import_keeps_every_name_that_a_phone_can_have(self):
         for rooms in ({"201": "Room 201", "202": "Room 202", "0203": "Suite", "b-201": "Branch", "Lobby": "Front desk"},
                       {"b-301": "Room 301", "b-302": "Room 302"}, {"401": "Sales", "402": "Stock"}):

@@ -29,6 +29,15 @@ class Labels(HotelConsoleTest):
         self.fill("#import-name", "other")
         self.wait_rows("#importer-title", "Import list")
 
+    def test_the_import_leaves_out_a_removed_user(self):
+        self.label_many(["301", "302"])
+        self.server.ctl("phone", "302", "--remove", "--label", "Carla")
+        self.visit("phones")
+        self.click("#import-labels")
+        self.fill("#import-text", "Extension;Name\n301;Anna\n302;Room 302\n")
+        self.wait_rows("#import-submit", "Import 1 label")
+        self.assertIn("was removed", self.texts("#importer")[0])
+
     def test_the_import_s_refusals_and_its_undo_speak_of_labels(self):
         self.label_many(["301", "302"])
         self.visit("phones")

@@ -164,6 +164,9 @@ class Labels
             if ($stored === $labels[$phone] || $stored === ($this->sent[$phone] ?? null)) {
                 $this->written[$phone] = $stored;
             }
+            if ($stored === '' && $this->isStale($phone, $labels[$phone])) {
+                continue;
+            }
             if ($stored !== $labels[$phone] && in_array($stored, ['', $this->written[$phone] ?? ''], true)) {
                 $notes[] = ['of' => $phone, 'value' => $labels[$phone], 'if' => $stored];
             }
@@ -176,6 +179,13 @@ class Labels
             $this->written = $texts + $this->written;
             $this->sent = array_diff_key($this->sent, $texts);
         }
+    }
+
+    /** Returns true if the display name has not changed since someone else has removed its user from the phone. */
+    private function isStale(string $phone, string $label): bool
+    {
+        return $label === ($this->written[$phone] ?? null)
+            && in_array($label, (new Phone($this->pbx->node, '', $phone))->state()['removed_labels'] ?? [], true);
     }
 
     private function remember(): void

@@ -7,6 +7,8 @@
 
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/base/oom.h"
+#include "replica/control/control.h"
 #include "replica/ctl/cmd/notes/import_apply.h"
 #include "replica/ctl/cmd/notes/stored_notes.h"
 #include "replica/ctl/lib/input/read_file.h"
@@ -50,6 +52,31 @@ static void fetch_status(struct import *import)
         if (strcmp(json_get_text(capacity, "kind", ""), "notes") == 0)
             import->notes = usage_of(capacity);
     }
+}
+
+/* A node of version 0.12.0 does not know the request, and gives an empty result. */
+static json_t *fetch_removed_labels(struct import *import)
+{
+    const char *name = import->file.options.name;
+    json_t *labels = oom_checked(json_object());
+    json_auto_t *page = NULL;
+
+    while ((name == NULL || import_is_of_labels(&import->file.options)) &&
+           (page == NULL || json_get_true(page, "more"))) {
+        json_auto_t *request = json_pack("{s:s, s:O*}", "do", "removed-labels", "after",
+                                         json_object_get(page, "last"));
+        const char *error = "the node does not respond";
+
+        json_decrefp(&page);
+        if (ctl_node_request_raw(&import->ctl->node, request, &page) == ERR_OK)
+            error = json_get_text(page, "error", "");
+        if (strncmp(error, CONTROL_UNKNOWN_REQUEST, strlen(CONTROL_UNKNOWN_REQUEST)) == 0)
+            break;
+        if (json_object_update(labels, json_object_get(page, "labels")) != 0)
+            ctl_die(CTL_UNREACHABLE,
+                    "nothing was changed: cannot read the phones' removals: %s", error);
+    }
+    return labels;
 }
 
 /* Returns true if the file is much smaller than the stored data, and fits even if all
@@ -149,8 +176,10 @@ static void check_capacity(struct import *import)
 static enum ctl_exit import_file(struct import *import)
 {
     struct import_report *report = &import->report;
+    json_auto_t *removed_labels = fetch_removed_labels(import);
     enum ctl_exit code;
 
+    import->file.options.removed_labels = removed_labels;
     import->file.options.now_ms = clock_wall_ms();
     interrupt_catch();
     make_plan(import);
