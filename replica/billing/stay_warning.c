@@ -110,11 +110,9 @@ static void warn_of_gaps(const struct stay *stay, char *text)
     if (stay->restored_ms != 0)
         say(text,
             "The node was restored from a backup on %.19s. If this guest was there before, "
-            "their first calls are in the previous stay: add them to this bill.%s",
-            time_of(stay->restored_ms, time),
-            stay->is_incomplete
-                ? " The calls up to then are missing until you add them; run: tallyctl gaps."
-                : "");
+            "their first calls are in the previous stay: add them to this bill. "
+            "If that stay is incomplete, run: tallyctl gaps.",
+            time_of(stay->restored_ms, time));
     if (stay->completeness != NULL &&
         completeness_describe_dismissed(stay->completeness, stay->from_ms + 1,
                                         stay->until_ms, dismissed))

@@ -150,7 +150,7 @@ class Outages(StaysTest):
         self.clock.elapse(30)
         self.assertIn("2 to bill", node.ctl("check-out", "202").stdout)
 
-    def test_the_guest_after_a_repeated_check_out_has_the_gap_of_the_restore(self):
+    def test_the_stay_after_a_repeated_check_out_warns_of_the_restore_but_is_complete(self):
         node = self.pbx()
         node.ctl("check-out", "301")
         LeasedCall(node, "301").report(180)
@@ -166,7 +166,9 @@ class Outages(StaysTest):
         for is_affected in True, True, False:
             self.clock.elapse(HOUR)
             self.assertEqual("restored from a backup" in self.check_out(node, "301"), is_affected)
-        self.assertEqual([stay["incomplete"] for stay in rows(node, "stays 301")], [False, False, True, True, False])
+        self.assertEqual([stay["incomplete"] for stay in rows(node, "stays 301")], [False, False, False, True, False])
+        dismiss(node, "restore")
+        self.assertEqual([stay["incomplete"] for stay in rows(node, "stays 301")], [False] * 5)
 
     def test_each_remedy_for_a_lost_check_out_gives_the_next_guest_their_own_calls(self):
         node = self.pbx()
