@@ -10,6 +10,7 @@ from support.front_desk import FrontDesk
 from support.harness import call, eventually
 from support.http_api import token
 from support.itemized_calls import meter
+from support.merging_sites import rows
 from support.shifted_clock import DAY, HOUR, files_with
 from support.timed_nodes import TimedTest, iso
 
@@ -56,6 +57,50 @@ class Timeline(TimedTest):
             with self.subTest(steps=steps):
                 self.play(node, str(phone), *steps)
                 self.assertEqual(bill(node, "--of", str(phone)), expected)
+
+    def test_a_backdated_removal_splits_the_stay_too(self):
+        node = self.timed_node("pbx")
+        ann, to_ben = ("--label Ann", 1, 2, 4), "--remove --label Ben --since {3}"
+        for phone, (steps, expected) in enumerate((
+                ((*ann, to_ben, 8), [12, 3]),
+                ((*ann, to_ben, 8, "check-out", 16, "check-out"), [0, 16, 12, 3]),
+                ((*ann, to_ben, "check-out --undo", 8), [15]),
+                ((*ann, to_ben, "check-out", "check-out --undo", 8), [12, 3]),
+                ((*ann, "--remove --label Ben", "--label Ben --since {2}"), [6, 1]),
+                ((*ann, to_ben, 8, "--label Ben --since {6}", 16), [16, 15]),
+                ((*ann, "--remove", "--remove --since {3}"), [4, 0, 3]),
+                ((*ann, "--remove --label Ben --since {2}", "--remove --label Cy --since {3}"), [4, 2, 1]),
+                ((*ann, "check-out", 8, "--remove --force", "--remove --since {2}"), [8, 0, 0, 7]),
+                (("check-out", 1, 2, 4, "--remove --force --since {3}"), [4, 3, 0]),
+                ((*ann, "check-out", 8, "--remove --force --since {2}"), [8, 0, 7])), 201):
+            with self.subTest(steps=steps):
+                self.play(node, str(phone), *steps)
+                stays = rows(node, f"stays {phone}")
+                self.assertEqual([(stay["to_bill"], stay.get("warning")) for stay in stays],
+                                 [(minutes, None) for minutes in expected])
+                for stay in stays:
+                    listed = rows(node, f"statement --of {phone} --stay {stay['id']}")
+                    self.assertEqual(sum(row["amount"] for row in listed if row["type"] == "call"), stay["to_bill"])
+
+    def test_a_check_out_right_after_a_backdated_removal_bills_the_next_users_calls(self):
+        node = self.timed_node("pbx")
+        times = self.play(node, "201", "--label Ann", 1, 2)
+        node.ctl("phone", "201", "--remove", "--label", "Ben", "--since", times[2])
+        self.assertIn("2 to bill", node.ctl("check-out", "201").stdout)
+        self.assertEqual([stay["label"] for stay in rows(node, "stays 201 --labels")], ["Ben", "Ben", "Ann"])
+        printed = node.ctl("bill")
+        self.assertIn("check-outs have already billed 2", printed.stdout + printed.stderr)
+        self.assertNotIn("changed", printed.stdout + printed.stderr)
+
+    def test_a_backdated_removal_splits_an_account(self):
+        node = self.timed_node("pbx")
+        meter(node, "201", 1, "minutes,per=none")
+        self.clock.elapse(HOUR)
+        since = iso(int(self.clock.now()) - 600)
+        meter(node, "201", 2, "minutes,per=none")
+        node.ctl("phone", "201", "--remove", "--force", "--since", since)
+        meter(node, "201", 4, "minutes,per=none")
+        self.assertEqual([stay["to_bill"] for stay in rows(node, "stays 201")], [6, 1])
 
     def test_a_wrong_time_or_name_changes_nothing(self):
         node = self.timed_node("pbx")
