@@ -293,12 +293,12 @@ class Adding(MembershipTest):
         eventually(lambda: results(new) == results(first), 30, "the new cluster has the results of the old one")
 
     @pytest.mark.long
-    def test_join_warns_if_it_cannot_record_what_it_has_added(self):
+    def test_join_adds_its_counts_while_a_member_is_down(self):
         first, second = self.made(2)
         second.stop()
         third = self.machine(3)
         count_alone(third, 3)
-        self.assertIn("they are counted twice", third.join(first.invite()[0], "--add", code=None))
+        self.assertIn("were added", third.join(first.invite()[0], "--add", code=None))
         self.wait_total([first], 3)
 
     @pytest.mark.long

@@ -12,10 +12,12 @@
 #include "common/rules/phone_notes.h"
 #include "replica/ctl/lib/client/batch.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
+#include "replica/engine/block/component.h"
 #include "replica/engine/cluster/join.h"
 #include "replica/engine/core/core.h"
 #include "replica/engine/dir/key.h"
 #include "replica/engine/log/read_with_archive.h"
+#include "replica/history/note_filter.h"
 
 enum {
     BATCH_SIZE = 256,
@@ -125,64 +127,113 @@ enum ctl_exit added_positions_unlock(void)
 
 /* ---- the positions ---- */
 
-/* Reads the records of `streams` into `found`, or, if that is NULL, writes the records of
- * those that end beyond `known`. */
-static enum ctl_exit submit_for_streams(const struct streams *streams,
-                                        const json_t *known, json_t *found)
+#define ADDING "adding="
+
+struct exchange {
+    enum { READ, BEGIN, COMMIT } step;
+    const char *log_id;
+    const json_t *positions;
+    json_t *found;     /* READ */
+    bool is_contested; /* READ */
+};
+
+static struct ctl_batch_item record_request(const struct exchange *x, const char *stream,
+                                            uint64_t end, char value[PHONE_NOTE_SIZE])
+{
+    if (x->step == READ)
+        return note_request(VERB_RECALL, stream, "");
+    if (x->step == BEGIN)
+        snprintf(value, PHONE_NOTE_SIZE, "%" PRIu64 " " ADDING "%s",
+                 json_get_unsigned(x->positions, stream), x->log_id);
+    else
+        snprintf(value, PHONE_NOTE_SIZE, "%" PRIu64, end);
+    return note_request(VERB_REMEMBER, stream, value);
+}
+
+static void take_record(struct exchange *x, const char *stream, uint64_t end,
+                        struct msg_text value)
+{
+    const uint64_t number = phone_note_number(value, "");
+    const struct slice adder = phone_note_field(value, ADDING);
+
+    x->is_contested |= number < end && adder.len > 0 && !slice_equals(adder, x->log_id);
+    if (number > json_get_unsigned(x->found, stream))
+        json_object_set_new(x->found, stream, json_integer((json_int_t)number));
+}
+
+/* Sends one request for each stream in which `wanted` is ahead of x->positions. */
+static enum ctl_exit exchange_records(struct exchange *x, json_t *wanted)
 {
     static struct ctl_batch_item batch[BATCH_SIZE];
-    static char ids[BATCH_SIZE][ID_HEX + 1], numbers[BATCH_SIZE][24];
+    static char values[BATCH_SIZE][PHONE_NOTE_SIZE];
     enum ctl_exit code = CTL_OK;
 
-    for (const struct stream *s = streams->table; s != NULL && code == CTL_OK;) {
+    for (void *at = json_object_iter(wanted); at != NULL && code == CTL_OK;) {
+        const char *streams[BATCH_SIZE];
         size_t count = 0;
 
-        for (; s != NULL && count < BATCH_SIZE; s = s->hh.next) {
-            id_format(&s->end.position.stream, ids[count]);
-            snprintf(numbers[count], sizeof *numbers, "%" PRIu64, s->end.position.number);
-            batch[count] = found != NULL
-                               ? note_request(VERB_RECALL, ids[count], "")
-                               : note_request(VERB_REMEMBER, ids[count], numbers[count]);
-            count += s->end.position.number > json_get_unsigned(known, ids[count]);
+        for (; at != NULL && count < BATCH_SIZE; at = json_object_iter_next(wanted, at)) {
+            const char *stream = streams[count] = json_object_iter_key(at);
+            const uint64_t end = json_get_unsigned(wanted, stream);
+
+            batch[count] = record_request(x, stream, end, values[count]);
+            count += end > json_get_unsigned(x->positions, stream);
         }
         code = count > 0 ? ctl_batch_submit(batch, count) : CTL_OK;
         for (size_t i = 0; i < count && code == CTL_OK; i++) {
             code = check_response(&batch[i]);
-            copy_value(&batch[i], numbers[i], sizeof *numbers);
-            if (found != NULL &&
-                strtoll(numbers[i], NULL, 10) > json_get_number(found, ids[i]))
-                json_object_set_new(found, ids[i],
-                                    json_integer(strtoll(numbers[i], NULL, 10)));
+            if (x->step == READ)
+                take_record(x, streams[i], json_get_unsigned(wanted, streams[i]),
+                            (struct msg_text){batch[i].text, batch[i].response.text.len});
         }
     }
     return code;
 }
 
-enum ctl_exit added_positions_read(const struct streams *streams, json_t *positions)
+enum ctl_exit added_positions_read(json_t *wanted, const char *log_id, json_t *positions,
+                                   bool *is_contested)
 {
-    return submit_for_streams(streams, positions, positions);
+    struct exchange x = {
+        .step = READ, .log_id = log_id, .positions = positions, .found = positions};
+    const enum ctl_exit code = exchange_records(&x, wanted);
+
+    *is_contested |= x.is_contested;
+    return code;
 }
 
-enum ctl_exit added_positions_write(const struct streams *streams,
+enum ctl_exit added_positions_begin(json_t *wanted, const char *log_id,
                                     const json_t *positions)
 {
-    return submit_for_streams(streams, positions, NULL);
+    return exchange_records(
+        &(struct exchange){.step = BEGIN, .log_id = log_id, .positions = positions},
+        wanted);
+}
+
+enum ctl_exit added_positions_commit(json_t *wanted, const json_t *positions)
+{
+    return exchange_records(&(struct exchange){.step = COMMIT, .positions = positions},
+                            wanted);
+}
+
+void added_positions_of_streams(const struct streams *streams, json_t *positions)
+{
+    char id[ID_HEX + 1];
+
+    for (const struct stream *s = streams->table; s != NULL; s = s->hh.next) {
+        id_format(&s->end.position.stream, id);
+        json_object_set_new(positions, id,
+                            json_integer((json_int_t)s->end.position.number));
+    }
 }
 
 enum ctl_exit added_positions_of_node(json_t *positions)
 {
     struct ctl_node files = {.running = false};
-    char id[ID_HEX + 1];
     json_auto_t *status = NULL;
 
     if (ctl_node_request(&files, ctl_plain_request("status"), &status) != ERR_OK)
         return CTL_FAILED;
-    for (const struct stream *s = core_streams(files.look.core)->table; s != NULL;
-         s = s->hh.next) {
-        id_format(&s->end.position.stream, id);
-        json_object_set_new(positions, id,
-                            json_integer((json_int_t)s->end.position.number));
-    }
+    added_positions_of_streams(core_streams(files.look.core), positions);
     ctl_node_close(&files);
     return CTL_OK;
 }
@@ -202,11 +253,32 @@ json_t *added_positions_list(struct ctl *ctl)
                : NULL;
 }
 
+bool added_positions_is_stream(struct msg_text key)
+{
+    return key.len == ID_HEX && slice_span((struct slice){key.bytes, key.len},
+                                           SLICE_DIGITS "abcdef") == key.len;
+}
+
+static bool add_record(void *positions, const json_t *note)
+{
+    const char *key = json_get_text(note, "of", "");
+    const json_int_t number = strtoll(json_get_text(note, "value", ""), NULL, 10);
+
+    return strlen(key) != ID_HEX || !added_positions_is_stream(phone_text(key)) ||
+           json_object_set_new(positions, key, json_integer(number > 0 ? number : 0)) ==
+               0;
+}
+
+enum ctl_exit added_positions_of_records(struct ctl *ctl, json_t *positions)
+{
+    return listing_each(ctl, "notes", ADDED_POSITIONS_NOTE, add_record, positions);
+}
+
 /* ---- the blocks beyond the positions ---- */
 
 struct rest {
     json_t *positions; /* advanced with each block that is summed */
-    json_t *amounts;
+    json_t *amounts, *records;
     /* Receives only the ops about voters, so its totals are the corrections for duplicate
      * votes, which no block records. */
     struct core *votes;
@@ -222,6 +294,19 @@ static bool add_amount(json_t *amounts, const char *key, int key_len, uint64_t a
     snprintf(name, sizeof name, "%.*s", key_len, key);
     amount += (uint64_t)json_get_number(amounts, name);
     return json_object_set_new(amounts, name, json_integer((json_int_t)amount)) == 0;
+}
+
+static bool list_record(json_t *records, const struct op *op)
+{
+    char stream[ID_HEX + 1];
+    struct msg_text name, key;
+
+    note_op_split(op, &name, &key);
+    if (op->component != COMPONENT_NOTES || !added_positions_is_stream(key) ||
+        !slice_equals((struct slice){name.bytes, name.len}, ADDED_POSITIONS_NOTE))
+        return true;
+    snprintf(stream, sizeof stream, "%.*s", key.len, key.bytes);
+    return json_object_set_new(records, stream, json_true()) == 0;
 }
 
 static enum err sum_frame(void *arg, const struct wal_frame *frame)
@@ -250,7 +335,8 @@ static enum err sum_frame(void *arg, const struct wal_frame *frame)
         if (op_has_voter_id(&op) && !core_apply_vote(rest->votes, &op, &from))
             return ERR_MEMORY;
         if (rest->beyond &&
-            !add_amount(rest->amounts, op.key, op.key_len, (uint64_t)op_amount(&op)))
+            !(add_amount(rest->amounts, op.key, op.key_len, (uint64_t)op_amount(&op)) &&
+              list_record(rest->records, &op)))
             return ERR_MEMORY;
     }
     if (rest->beyond && json_object_set_new(rest->positions, id,
@@ -305,9 +391,11 @@ static uint64_t count_beyond(const struct streams *streams, const json_t *positi
 }
 
 enum ctl_exit added_positions_sum_rest(const char *dir, const struct streams *streams,
-                                       const json_t *positions, json_t *amounts)
+                                       const json_t *positions, json_t *amounts,
+                                       json_t *records)
 {
-    struct rest rest = {.positions = json_deep_copy(positions), .amounts = amounts};
+    struct rest rest = {
+        .positions = json_deep_copy(positions), .amounts = amounts, .records = records};
     char log[PATH_MAX];
     struct disk *disk;
     enum err err = ERR_OK;

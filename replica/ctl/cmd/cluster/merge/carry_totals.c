@@ -2,7 +2,9 @@
  * joined a cluster, and adds them to the cluster's totals for `tallyctl cluster join
  * --add` and `--merge`. */
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "replica/ctl/cmd/cluster/merge/added_positions.h"
@@ -74,6 +76,10 @@ struct carry {
     /* If the cluster has part of the former log already: the amounts of the rest, by
      * counter. Otherwise NULL, and the whole totals are added. */
     json_t *amounts;
+    /* The positions up to which the former log's totals have the counts of each stream, including
+     * the streams that were added to it, and those up to which the cluster has them. */
+    json_t *wanted, *held;
+    bool is_uncertain;    /* The cluster has an unknown part of the rest. */
     const json_t *status; /* of the node, which has joined */
     struct former_log log;
     struct merge merge;
@@ -154,34 +160,93 @@ static enum ctl_exit add_page(void *arg, const json_t *counters)
     return code;
 }
 
+/* The former log has only the sums of what was added to it. If the cluster has any of such a
+ * stream, the overlap is unknown. `records` has the streams whose counts are about to be added. */
+static enum ctl_exit find_overlap(struct carry *carry, json_t *records)
+{
+    json_auto_t *own = json_object();
+
+    if (json_object_size(records) > 0 && added_positions_of_node(own) != CTL_OK)
+        return CTL_FAILED;
+    for (void *at = json_object_iter(records); at != NULL;
+         at = json_object_iter_next(records, at))
+        carry->is_uncertain |=
+            json_get_unsigned(carry->held, json_object_iter_key(at)) > 0 ||
+            json_get_unsigned(own, json_object_iter_key(at)) > 0;
+    return CTL_OK;
+}
+
+static enum ctl_exit find_rest(struct carry *carry, const json_t *positions)
+{
+    const struct streams *streams = core_streams(carry->log.ctl.node.look.core);
+    json_auto_t *inherited = json_object(), *records = json_object();
+    enum ctl_exit code = added_positions_of_records(&carry->log.ctl, inherited);
+
+    json_object_update(carry->held, (json_t *)positions);
+    json_object_update_missing(carry->wanted, inherited);
+    if (code == CTL_OK)
+        code = added_positions_read(inherited, carry->log.id, carry->held,
+                                    &carry->is_uncertain);
+    if (code != CTL_OK)
+        return code;
+    if (json_object_size(positions) == 0)
+        return find_overlap(carry, inherited);
+    carry->amounts = json_object();
+    code = added_positions_sum_rest(carry->log.dir, streams, positions, carry->amounts,
+                                    records);
+    return code == CTL_OK ? find_overlap(carry, records) : code;
+}
+
 /* Finds how much of the former log the cluster has, and what to do with the rest. */
 static enum ctl_exit prepare(struct carry *carry, json_t *positions)
 {
-    const struct streams *streams = core_streams(carry->log.ctl.node.look.core);
     enum ctl_exit code = CTL_OK;
 
+    added_positions_of_streams(core_streams(carry->log.ctl.node.look.core),
+                               carry->wanted);
     if (strcmp(carry->log.cluster, json_get_text(carry->status, "cluster", "none")) == 0)
         code = added_positions_of_node(positions);
     if (code == CTL_OK)
-        code = added_positions_read(streams, positions);
+        code = added_positions_read(carry->wanted, carry->log.id, positions,
+                                    &carry->is_uncertain);
     if (code == CTL_OK)
         code = merge_prepare(&carry->merge, positions);
-    if (code != CTL_OK || json_object_size(positions) == 0 ||
-        carry->merge.plan == MERGE_PLAN_DROP)
-        return code;
-    carry->amounts = json_object();
-    return added_positions_sum_rest(carry->log.dir, streams, positions, carry->amounts);
+    return code == CTL_OK && carry->merge.plan != MERGE_PLAN_DROP
+               ? find_rest(carry, positions)
+               : code;
 }
 
-static enum ctl_exit add_counters(struct carry *carry, const json_t *positions)
+static void leave_counters(struct carry *carry)
+{
+    const bool is_renamed =
+        carry->merge.plan == MERGE_PLAN_MERGE || carry->merge.plan == MERGE_PLAN_DONE;
+    char state_dir[PATH_MAX];
+
+    carry->added->has_left_counters = true;
+    ctl_complain(
+        "this node's counters are not added: the cluster has some of their counts from another "
+        "cluster or an unfinished join, and cannot tell which. Correct its totals with tallyctl "
+        "set. To list this node's, run: tallyctl -d %s/%s%s counters",
+        realpath(".", state_dir) != NULL ? state_dir : ".",
+        is_renamed ? CLUSTER_JOIN_MERGED_PREFIX : "",
+        is_renamed ? carry->log.id : carry->log.dir);
+}
+
+/* The record precedes the counts, because a node can be removed before it has finished. */
+static enum ctl_exit add_counters(struct carry *carry)
 {
     struct ctl_node *old = &carry->log.ctl.node;
-    const enum ctl_exit code =
-        for_each_page(old, carry->log.marker.last_counter, add_page, carry);
+    const bool has_counters = core_seek_counter(old->look.core, "", 0, false) != NULL;
+    enum ctl_exit code = CTL_OK;
 
-    if (code != CTL_OK)
-        return code;
-    return added_positions_write(core_streams(old->look.core), positions);
+    if (has_counters && carry->is_uncertain) {
+        leave_counters(carry);
+    } else if (has_counters) {
+        code = added_positions_begin(carry->wanted, carry->log.id, carry->held);
+        if (code == CTL_OK)
+            code = for_each_page(old, carry->log.marker.last_counter, add_page, carry);
+    }
+    return code == CTL_OK ? added_positions_commit(carry->wanted, carry->held) : code;
 }
 
 /* Adds the part of a former log that the cluster does not have yet. An interrupted
@@ -189,18 +254,22 @@ static enum ctl_exit add_counters(struct carry *carry, const json_t *positions)
 static enum ctl_exit add_new_part(struct carry *carry)
 {
     enum ctl_exit code = added_positions_lock(carry->ctl);
-    json_auto_t *positions = json_object();
+    json_auto_t *positions = json_object(), *wanted = json_object(),
+                *held = json_object();
     bool started;
 
     if (code != CTL_OK)
         return code;
     carry->amounts = NULL;
+    carry->wanted = wanted;
+    carry->held = held;
+    carry->is_uncertain = false;
     code = prepare(carry, positions);
     started = code == CTL_OK;
     if (code == CTL_OK)
         code = merge_begin(&carry->merge, positions);
     if (code == CTL_OK && carry->merge.plan != MERGE_PLAN_DROP)
-        code = add_counters(carry, positions);
+        code = add_counters(carry);
     if ((code == CTL_OK || (!started && *carry->log.marker.last_counter == '\0')) &&
         added_positions_unlock() != CTL_OK)
         code = CTL_FAILED;

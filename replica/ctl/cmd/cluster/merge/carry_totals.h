@@ -13,6 +13,7 @@ struct ctl_cluster_totals {
     int64_t sum; /* sum of the counters' totals; INT64_MAX on overflow */
     /* This run has completed a merge; it has found that the cluster had merged the log. */
     bool has_merged, was_merged;
+    bool has_left_counters; /* They may have been added already, which it has reported. */
     struct merge_counts merged;
 };
 enum ctl_exit ctl_cluster_sum_totals(struct ctl *ctl, struct ctl_cluster_totals *totals);

@@ -12,6 +12,7 @@
  *   tally.unmerged         merge_gaps.c      Bills are incomplete until the calls have arrived.
  *   cursor                 merge_writer.c    So many notes, totals and calls have been carried.
  *   claim                  merge.c           No other log of this history is merged.
+ *   positions, adding=     added_positions.c Some of the counters may have been added.
  *   to-add                 carry_totals.c    The counters up to this name have been added.
  *   positions              added_positions.c The counters of these blocks have been added.
  *   claim, with events=    merge.c           The log has so many calls.

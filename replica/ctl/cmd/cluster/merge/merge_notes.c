@@ -201,8 +201,10 @@ static void queue_note(struct walk *walk, const struct listed_key *note)
     bool is_wanted;
 
     note_op_split(&(struct op){.key = note->key, .key_len = note->key_len}, &name, &of);
+    /* The positions are recorded with the counters. */
     is_wanted = !note->hidden && !(is_same(name, phone_text(ADDED_POSITIONS_NOTE)) &&
-                                   is_same(of, phone_text(ADDED_POSITIONS_LOCK_KEY)));
+                                   (is_same(of, phone_text(ADDED_POSITIONS_LOCK_KEY)) ||
+                                    added_positions_is_stream(of)));
     kind = phone_note_named(name.bytes, name.len);
     if (is_wanted && kind == PHONE_NOTE_USER) {
         of = rename_former_label(&w->rename, of, key);
