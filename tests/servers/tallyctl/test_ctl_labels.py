@@ -4,6 +4,7 @@ import csv
 import io
 import json
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -79,6 +80,15 @@ class Labels(FrontDesk):
                          [("removed_user", "skipped", 2)])
         self.assertEqual(sorted(self.phone("202")["removed_labels"]), ["Ben", "Carla"])
         self.assert_described()
+
+    def test_the_removed_users_are_read_in_pages(self):
+        phones = range(1000, 1420)
+        staff = "Extension,Name\n" + "".join(f"{phone},User {phone}\n" for phone in phones)
+        self.load(staff)
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(lambda phone: self.http("POST", f"phone/remove?phone={phone}"), phones))
+        self.assertIn("left out 420 lines", self.load(staff).stderr)
+        self.assertEqual((self.stored(), self.http("POST", "imports/phone-labels", staff.encode())["notes"]), ({}, []))
 
     def test_a_removed_user_can_get_another_phone_or_return_by_hand(self):
         self.label("202", "Ben")

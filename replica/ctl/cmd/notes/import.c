@@ -63,8 +63,8 @@ static json_t *fetch_removed_labels(struct import *import)
 
     while ((name == NULL || import_is_of_labels(&import->file.options)) &&
            (page == NULL || json_get_true(page, "more"))) {
-        json_auto_t *request = json_pack("{s:s, s:O*}", "do", "removed-labels", "after",
-                                         json_object_get(page, "last"));
+        json_t *request = json_pack("{s:s, s:O*}", "do", "removed-labels", "after",
+                                    json_object_get(page, "last"));
         const char *error = "the node does not respond";
 
         json_decrefp(&page);
