@@ -122,7 +122,7 @@ class OtherGroups(GrowingBillsTest):
         row, = self.http("GET", "bill?labels=true")["rows"]
         self.assertEqual((row["label"], "since_ms" in row), ("Elm: Di", True))
 
-    def test_the_stay_of_a_backdated_removal_names_both_users_if_it_has_calls_of_the_next(self):
+    def test_the_stay_of_a_backdated_removal_names_only_the_user_who_left(self):
         node = self.pbx()
         for phone in "201", "202":
             node.ctl("phone", phone, "--label", "Acme: Ann")
@@ -132,6 +132,6 @@ class OtherGroups(GrowingBillsTest):
         LeasedCall(node, "201").report(50)
         self.clock.elapse(HOUR)
         left = f"{datetime.fromtimestamp(self.clock.now() - DAY, timezone.utc):%Y-%m-%d %H:%M}"
-        for phone, label in ("201", "Acme: Ann / Elm: Di"), ("202", "Acme: Ann"):
+        for phone in "201", "202":
             node.ctl("phone", phone, "--remove", "--label", "Elm: Di", "--since", left)
-            self.assertIn(f"label        {label}\n", node.ctl("bill", "--of", phone, "--stay", "last").stdout)
+            self.assertIn("label        Acme: Ann\n", node.ctl("bill", "--of", phone, "--stay", "last").stdout)

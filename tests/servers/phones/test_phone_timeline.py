@@ -1,16 +1,18 @@
 """Handovers and removals can be backdated, names corrected and removals undone, and each call follows its entry."""
 
 import json
+import subprocess
 import time
 from pathlib import Path
 
 import pytest
 
 from support.front_desk import FrontDesk
-from support.harness import call, eventually
+from support.harness import TALLYCTL, call, eventually
 from support.http_api import token
 from support.itemized_calls import meter
 from support.merging_sites import rows
+from support.releases import last_release_programs
 from support.shifted_clock import DAY, HOUR, files_with
 from support.timed_nodes import TimedTest, iso
 
@@ -101,6 +103,19 @@ class Timeline(TimedTest):
         node.ctl("phone", "201", "--remove", "--force", "--since", since)
         meter(node, "201", 4, "minutes,per=none")
         self.assertEqual([stay["to_bill"] for stay in rows(node, "stays 201")], [6, 1])
+
+    def test_the_last_release_reads_a_backdated_removal_and_serves_todays_import(self):
+        node = self.timed_node("pbx")
+        self.play(node, "201", "--label Ann --minutes 50", 1, 2, "--remove --label Ben --since {2}", 4)
+        node.stop()
+        node.programs = last_release_programs()
+        node.start()
+        self.assertEqual([stay["to_bill"] for stay in rows(node, "stays 201")], [4, 3])
+        staff = Path(self.folder, "staff.csv")
+        staff.write_text("Extension,Name\n202,Cy\n", "ascii")
+        subprocess.run([TALLYCTL, "-d", node.state, "notes", "phone-labels", "--import", staff, "--yes"], check=True,
+                       timeout=60)
+        self.assertEqual([row["value"] for row in rows(node, "notes phone-labels")], ["Ben", "Cy"])
 
     def test_a_wrong_time_or_name_changes_nothing(self):
         node = self.timed_node("pbx")

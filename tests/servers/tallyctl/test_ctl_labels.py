@@ -65,6 +65,7 @@ class Labels(FrontDesk):
         staff = "Extension,Name\n201,Anna\n202,Ben\n203,Cleo\n0305550100,Dan\n"
         self.load(staff)
         self.label("202", "Carla", "--remove")
+        self.dial("202")
         self.label("202", "Eve", "--remove")
         self.label("203", "Cleo", "--remove")
         self.output("phone 0305550100 --remove")
