@@ -16,6 +16,7 @@
 #   AMI_PORT (5038)         Asterisk's manager port on 127.0.0.1; names the rig
 #   RIG_DIALPLAN            a dialplan in place of the rig's; its context "tally" is included in "default"
 #   RIG_CONF                a directory of *.conf files that replace or add to the rig's
+#   RIG_KEEP                if set, start keeps the last run's configuration and AstDB
 #   RIG_ENTER               a command that Asterisk is started by, e.g. nsenter -t 123 --net --
 #   RIG_RESOLV              a file that Asterisk sees as /etc/resolv.conf
 #   CALL_STAYS (300)        the caller hangs up this many seconds after the answer
@@ -57,10 +58,7 @@ install_() {
     chroot "$dir" asterisk -V
 }
 
-# Asterisk gets ready, or does not, within 20 s.
-start() {
-    [ -x "$dir/usr/sbin/asterisk" ] || die "no Asterisk in $dir: run install first"
-    if running; then die "already running, pid $(cat "$rig/pid")"; fi
+configure() {
     rm -rf "$rig"
     mkdir -p "$rig"/{etc,log,run,lib,spool/outgoing,spool/tmp,cache}
     # Files Asterisk would complain about if they were missing.
@@ -77,6 +75,13 @@ start() {
             >"$rig/etc/extensions.conf"
     fi
     chroot "$dir" chown -R asterisk: "$inner"
+}
+
+# Asterisk gets ready, or does not, within 20 s.
+start() {
+    [ -x "$dir/usr/sbin/asterisk" ] || die "no Asterisk in $dir: run install first"
+    if running; then die "already running, pid $(cat "$rig/pid")"; fi
+    if [ -n "${RIG_KEEP:-}" ]; then rm -f "$log"; else configure; fi
     # A mount is seen by this Asterisk alone.
     # shellcheck disable=SC2016
     setsid ${RIG_ENTER:-} unshare --mount --propagation private sh -ec '

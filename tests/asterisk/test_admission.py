@@ -105,6 +105,7 @@ class OnFreepbx(RulesTest):
         self.node_.kill()
         call.hang_up()
         eventually(lambda: "[send@tally-minutes:7]" in self.office.pbx.log()[self.log_start:], 30, "a retry waits")
+        self.enterContext(self.office.pbx.without_module("func_db"))
 
         def logged():
             self.ami.cli("channel request hangup all")

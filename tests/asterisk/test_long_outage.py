@@ -207,14 +207,15 @@ class BusyDay(LongOutageTest):
         print(f"The backlog was sent in {time.monotonic() - start:.0f} s")
         self.assertAllCounted()
 
-    def test_a_graceful_stop_logs_the_calls_of_a_day_after_one_round(self):
+    def test_a_graceful_stop_ends_after_one_round_and_keeps_the_calls_of_a_day(self):
         self.ledger.clear()
         self.fail_for_a_day()
         self.stop_asterisk("gracefully")
         eventually(self.refuses_calls, 30, "Asterisk is shutting down")
         self.office.elapse(9 * MINUTE)
         self.wait_stopped()
-        self.assertAllLoggedOnce()
+        self.restart_asterisk()
+        self.assertEqual(self.stored_reports(), self.ledger.total())
 
 
 class BusyDayOn16(BusyDay):

@@ -3,8 +3,10 @@
 The first digit of an outside number selects the route. Requires root."""
 
 import itertools
+import os
 import re
 import time
+from unittest import mock
 
 from support.asterisk.pbx import BASE_INCLUDE, Pbx, read, write
 from support.asterisk.softphones import OK, REDIRECT, RINGING, Softphones
@@ -71,6 +73,11 @@ class MeteredOffice:
         self.ami, self._consultations = self.pbx.ami, []
         self.ami.action("Events", EventMask="call,cdr,user")
         return self
+
+    def restart(self):
+        """Starts the stopped Asterisk with its dialplan and its AstDB."""
+        with mock.patch.dict(os.environ, RIG_KEEP="1"):
+            self.start()
 
     def close(self):
         self.pbx.close()
@@ -183,6 +190,7 @@ class MeteredOffice:
         with self.pbx.killed_on_failure():
             self.end_consultations()
             eventually(lambda: not self.ami.cli("channel request hangup all").strip(), 30, "all channels end")
+            self.pbx.forget_reports()
             self.clear_events()
 
     # Each of these makes `phone` cause a call to `number`, and returns the carrier's dialog.
@@ -263,7 +271,7 @@ CALL_PATHS = (MeteredOffice.direct, MeteredOffice.forwarded, MeteredOffice.from_
 
 
 def hang_up_parties(office):
-    """Ends all calls and waits for their counts, which `channel request hangup all` could cancel."""
+    """Ends all calls and waits for their counts, which `channel request hangup all` could postpone."""
     office.end_consultations()
     for name in (line.partition("!")[0] for line in office.channels() if line.startswith("PJSIP/")):
         office.ami.cli(f"channel request hangup {name}")

@@ -76,6 +76,9 @@ class OutageTest(MinutesTest):
                                      read(ROOT, "deploy", "docs", "minutes.md")).groups()
         return sum(pattern in line for line in self.office.ami.cli(command).splitlines())
 
+    def stored_reports(self):
+        return self.office.ami.cli("database show tally-reports").count("/tally-reports/")
+
     def descriptors(self):
         return len(os.listdir(f"/proc/{self.office.pbx.pid}/fd"))
 
@@ -99,7 +102,16 @@ class OutageTest(MinutesTest):
 
     def assertAllCounted(self, **more):
         self.assertBilled(minutes=self.ledger, **more)
-        self.assertEqual(self.logged(), [])
+        self.assertEqual((self.logged(), self.stored_reports()), ([], 0))
+
+    def restart_asterisk(self):
+        self.office.restart()
+        self.log_start = 0
+
+    def assertBilledAfterRestart(self):
+        self.restart_asterisk()
+        self.place_calls(len(PHONES))
+        self.assertAllCounted()
 
     def assertAllLoggedOnce(self):
         self.assertEqual(Counter(phone for phone, _ in self.logged()), self.ledger)

@@ -224,6 +224,10 @@ class Pbx:
         eventually(lambda: mark in self.log(), 30, "the log is written")
         return self.log()
 
+    def forget_reports(self):
+        """Keeps the next test's first call from resending the reports that a cleanup has hung up."""
+        self.ami.cli("database deltree tally-reports")
+
     def module(self, verb, name):
         """Loads or unloads a module, and returns whether that succeeded."""
         return self.ami.action("ModuleLoad", LoadType=verb, Module=f"{name}.so")["Response"] == "Success"
@@ -413,6 +417,7 @@ class PbxTest(ServerTest):
                 while channels := self.pbx.channels():
                     self.ami.cli("channel request hangup all")
                     self.ami.wait(lambda: not channels & self.pbx.channels(), f"{channels} end")
+                self.pbx.forget_reports()
             self.ami.events.clear()
 
     def node_logs(self):

@@ -32,8 +32,8 @@ static const char *const request_modules[] = {
     "func_cdr", "func_channel",  "func_global", "func_logic",        "func_timeout",
     NULL};
 static const char *const freepbx_modules[] = {"app_playback", "func_dialplan", NULL};
-static const char *const minutes_modules[] = {"app_verbose", "func_config",
-                                              "func_devstate", "func_hangupcause", NULL};
+static const char *const minutes_modules[] = {
+    "app_verbose", "func_config", "func_db", "func_devstate", "func_hangupcause", NULL};
 static const char *const outage_modules[] = {"func_config", "func_db", NULL};
 /* Without PJSIP, no call uses this module, and it would not load. */
 static const char *const endpoint_modules[] = {"func_pjsip_endpoint", NULL};

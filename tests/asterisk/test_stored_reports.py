@@ -1,0 +1,96 @@
+"""A report that waits for its node is also in AstDB, so it is billed even if Asterisk stops or crashes meanwhile."""
+
+import signal
+import sqlite3
+import time
+from collections import Counter
+from contextlib import closing
+
+import pytest
+
+from support.asterisk.metered_calls import DIAL, meter
+from support.asterisk.metered_office import number_on, reported
+from support.asterisk.outage_calls import MONTHLY, OUTAGE_CHANNELS, SENDERS, OutageTest
+from support.harness import eventually, seconds
+
+
+class StoredReports(OutageTest):
+    def wait_stored(self, count):
+        eventually(lambda: self.stored_reports() == count, 30, "the reports are stored")
+
+    def crash(self):
+        self.wait_stored(self.ledger.total())
+        time.sleep(seconds(1.5))  # AstDB commits once a second.
+        self.office.pbx.kill()
+
+    def test_the_calls_of_an_outage_are_billed_after_a_crash_and_a_stop(self):
+        self.load()
+        self.node_.kill()
+        self.place_calls(SENDERS + 4)
+        self.crash()
+        self.restart_asterisk()
+        self.place_calls(4)
+        eventually(lambda: self.waiting_counts() >= self.ledger.total() and self.retrying_channels() <= OUTAGE_CHANNELS,
+                   30, "the stored reports are back in the backlog")
+        self.stop_asterisk("now")
+        self.wait_stopped()
+        self.assertEqual(self.logged(), [])
+        self.node_.start()
+        self.assertBilledAfterRestart()
+
+    def test_a_stop_beside_a_frozen_node_loses_no_report(self):
+        self.load()
+        self.node_.signal_all(signal.SIGSTOP)
+        self.place_calls(SENDERS + 4)
+        self.stop_asterisk("now")
+        self.wait_stopped()
+        self.node_.kill()
+        self.node_.start()
+        self.assertBilledAfterRestart()
+
+    def test_after_a_hangup_of_all_channels_each_report_goes_to_its_own_node(self):
+        other = self.node("other", scripts="", workers=1)
+        self.use(meter(MONTHLY) + DIAL, " same => n,Set(TALLY=${OTHER})\n" + meter(MONTHLY) + DIAL,
+                 OTHER=other.url().rstrip("/"))
+        self.node_.kill()
+        self.office.direct("201", number_on(1)).hang_up()
+        self.place_calls(4)
+        self.wait_stored(5)
+        eventually(lambda: not self.office.ami.cli("channel request hangup all").strip(), 30, "all channels end")
+        self.node_.start()
+        self.place_calls(4)
+        eventually(lambda: Counter(reported(self.node_, "minutes")) == self.ledger, 30, "the first node bills its calls")
+        other.start()
+        self.assertAllCounted()
+        self.assertEqual(reported(other, "minutes"), {"201": 1})
+
+    def test_an_expired_report_is_logged_and_deleted_instead_of_being_sent(self):
+        self.load()
+        self.node_.kill()
+        self.place_calls(4)
+        self.crash()
+        with closing(sqlite3.connect(f"{self.office.pbx.root}/lib/astdb.sqlite3")) as astdb, astdb:
+            astdb.execute("UPDATE astdb SET value = rtrim(value, '0123456789') || '1700000000'"
+                          " WHERE key LIKE '/tally-reports/%'")
+        self.node_.start()
+        self.restart_asterisk()
+        self.office.direct("201", number_on(0)).hang_up()
+        self.assertBilled(minutes={"201": 1})
+        self.office.pbx.flush_log()
+        self.assertAllLoggedOnce()
+        self.assertEqual(self.stored_reports(), 0)
+
+    def test_without_func_db_a_hangup_logs_the_reports(self):
+        self.load()
+        self.node_.kill()
+        with self.office.pbx.without_module("func_db"):
+            self.place_calls(4)
+            eventually(lambda: self.waiting_counts() == 4, 30, "the reports wait")
+            self.office.end_calls()
+        self.office.pbx.flush_log()
+        self.assertAllLoggedOnce()
+
+
+@pytest.mark.long
+class StoredReportsOn16(StoredReports):
+    release = 16
