@@ -141,3 +141,11 @@ class OnAsterisk(Shared, RulesTest):
             self.ami.action("Setvar", Variable=name, Value="")
         self.assertEqual(self.refusal("101"), LOCKED)
         self.connects("102")
+
+    def test_a_global_names_the_file_of_a_node_that_has_not_announced_it(self):
+        lock(self.node_, "101")
+        self.node_.stop()
+        self.addCleanup(self.ami.action, "Setvar", Variable="TALLY_LOCK_FILE", Value="")
+        self.use(TALLY_MONTHLY_CALLS="unlimited", TALLY_LOCK_FILE=f"{self.node_.state}.locks/locks.conf")
+        self.assertEqual(self.refusal("101"), LOCKED)
+        self.connects("102")

@@ -43,7 +43,7 @@ class WithTheSetupsDefaults(RulesTest):
     office_type = AutoOffice
 
     def test_a_call_of_33_seconds_prints_at_most_150_lines(self):
-        self.use(**DEFAULTS)
+        self.use(**DEFAULTS, TALLY_RESUMED=1)  # Only the first call of a process looks for stored reports.
         self.ami.cli("agi set debug off")
         start = len(self.office.pbx.flush_log())
         call = self.office.direct("201", number_on("030"))

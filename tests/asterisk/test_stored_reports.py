@@ -59,7 +59,7 @@ class StoredReports(OutageTest):
         eventually(lambda: not self.office.ami.cli("channel request hangup all").strip(), 30, "all channels end")
         self.node_.start()
         self.place_calls(4)
-        eventually(lambda: Counter(reported(self.node_, "minutes")) == self.ledger, 30, "the first node bills its calls")
+        eventually(lambda: Counter(reported(self.node_, "minutes")) == self.ledger, 30, "one node bills its calls")
         other.start()
         self.assertAllCounted()
         self.assertEqual(reported(other, "minutes"), {"201": 1})
