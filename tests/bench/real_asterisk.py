@@ -20,7 +20,7 @@ from support.harness import BIN, BUILD, ROOT, free_port, run
 CHROOT = os.environ.get("ASTERISK_DIR") or os.path.join(BUILD, "asterisk")
 # The cheapest kind of channel. Port 9 would make it look like a watcher.
 CHANNEL = "MulticastRTP/basic/127.0.0.1:10//c(ulaw)"
-MODULES = "app_userevent func_db res_odbc_transaction res_odbc func_odbc".split()
+MODULES = "app_userevent res_odbc_transaction res_odbc func_odbc".split()
 
 
 def missing() -> str | None:
