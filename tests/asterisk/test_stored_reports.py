@@ -10,6 +10,7 @@ import pytest
 
 from support.asterisk.metered_calls import DIAL, meter
 from support.asterisk.metered_office import number_on, reported
+from support.asterisk.one_asterisk import doctor_findings
 from support.asterisk.outage_calls import MONTHLY, OUTAGE_CHANNELS, SENDERS, OutageTest
 from support.harness import eventually, seconds
 
@@ -17,6 +18,9 @@ from support.harness import eventually, seconds
 class StoredReports(OutageTest):
     def wait_stored(self, count):
         eventually(lambda: self.stored_reports() == count, 30, "the reports are stored")
+
+    def doctor(self):
+        return doctor_findings(self.node_, self.folder, self.office.pbx.chroot, self.office.pbx.ami_port, "backlog")
 
     def crash(self):
         self.wait_stored(self.ledger.total())
@@ -64,7 +68,7 @@ class StoredReports(OutageTest):
         self.assertAllCounted()
         self.assertEqual(reported(other, "minutes"), {"201": 1})
 
-    def test_an_expired_report_is_logged_and_deleted_instead_of_being_sent(self):
+    def test_doctor_names_the_stored_reports_and_even_expired_ones_are_sent(self):
         self.load()
         self.node_.kill()
         self.place_calls(4)
@@ -74,11 +78,10 @@ class StoredReports(OutageTest):
                           " WHERE key LIKE '/tally-reports/%'")
         self.node_.start()
         self.restart_asterisk()
-        self.office.direct("201", number_on(0)).hang_up()
-        self.assertBilled(minutes={"201": 1})
-        self.office.pbx.flush_log()
-        self.assertAllLoggedOnce()
-        self.assertEqual(self.stored_reports(), 0)
+        self.assertEqual(self.doctor(), "FAIL bills may lack 4 calls, whose reports wait in Asterisk")
+        self.place_calls(4)
+        self.assertAllCounted()
+        self.assertEqual((self.stored_reports(), self.doctor()), (0, ""))
 
     def test_without_func_db_a_hangup_logs_the_reports(self):
         self.load()

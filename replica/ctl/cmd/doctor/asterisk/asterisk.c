@@ -9,6 +9,7 @@
 #include "common/base/advice.h"
 #include "common/base/tcp_listener.h"
 #include "common/conf/value.h"
+#include "common/text/quantity.h"
 #include "replica/ctl/cmd/doctor/asterisk/bypasses.h"
 #include "replica/ctl/cmd/doctor/asterisk/country_table.h"
 #include "replica/ctl/cmd/doctor/asterisk/emergency.h"
@@ -222,6 +223,22 @@ static void check_rules_setup(struct doctor *d, const struct features *used,
             "To prevent that, give a carrier's endpoint the line set_var=TALLY_PAYER=no-phone");
 }
 
+/* Source: deploy/asterisk/src/resume.conf. */
+static void check_backlog(struct doctor *d, struct dialplan_console *console)
+{
+    const char *at = console_output(console, "database show tally-reports");
+    unsigned count = 0;
+
+    for (; (at = strstr(at, "/tally-reports/")) != NULL; at++)
+        count++;
+    if (count > 0)
+        doctor_say(d, "backlog",
+                   "make sure that the node is running. If Asterisk has restarted, place "
+                   "a billed call and answer it, which sends the reports",
+                   "bills may lack %u call%s, whose reports wait in Asterisk", count,
+                   quantity_plural(count));
+}
+
 static void check_features(struct doctor *d, struct dialplan_console *console,
                            struct modules *modules, const char *globals)
 {
@@ -248,6 +265,7 @@ static void check_features(struct doctor *d, struct dialplan_console *console,
         check_rules_setup(d, &used, console);
     if (used.rules.any)
         rules_versions_check_asterisk(d, console_output(console, "core show settings"));
+    check_backlog(d, console);
     if (used.rules.any || used.minutes || used.country_table) {
         emergency_check_globals(d, globals);
         check_emergency(d, console, modules, &used);
