@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "replica/engine/membership/founding.h"
 #include "replica/engine/membership/membership.h"
 
 /* Copies this node's roster into *roster. If the node has none yet, builds the initial
@@ -161,6 +162,7 @@ static enum admission_verdict decide_admission(struct membership *m, size_t inde
     const struct roster_node *known = roster_find(&m->roster, &node->key);
     enum admission_verdict verdict;
     struct roster all;
+    uint32_t last;
 
     roster_with_self(m, used, &response->roster);
     /* A node that is already in the roster is only fetching the roster again, so its
@@ -180,8 +182,9 @@ static enum admission_verdict decide_admission(struct membership *m, size_t inde
     if (foreign)
         return ADMISSION_FOREIGN;
     choose_name(&all, requested, node->name);
-    node->order =
-        all.node[all.count - 1].order + (all.node[all.count - 1].order < INT32_MAX);
+    last = all.node[all.count - 1].order;
+    node->order = all.count == 1 ? founding_first_order(&m->invitations, &used->key)
+                                 : last + (last < INT32_MAX);
     roster_put(&response->roster, node);
     return record_use(m, index, used) == ERR_OK ? ADMISSION_GRANTED : ADMISSION_FAILED;
 }
@@ -267,7 +270,8 @@ size_t membership_introduce(const struct membership *m, const struct public_key 
 }
 
 /* Returns true if `signer` signed the chain as a member of another cluster. A machine that
- * is reset to an earlier image keeps its key, but then has a different inviter. */
+ * is reset to an earlier image keeps its key, but then has a different inviter. This also
+ * separates clusters whose founding ids are both 0. */
 static bool is_from_former_cluster(const struct membership *m,
                                    const struct roster_node *signer,
                                    const struct admission_proofs *chain)
@@ -302,6 +306,14 @@ enum err membership_accept_introduction(struct membership *m,
     if (signer == NULL || membership_is_removed(m) ||
         is_from_former_cluster(m, signer, &introduction->chain))
         return ERR_REFUSED;
+    if (founding_id(&only) != founding_id(&m->roster)) {
+        if (log_limit_pass(&limit, now_ms, &suppressed))
+            log_warn(
+                "ignoring %s at %s, which is in a cluster that %s was in before it was "
+                "reset. Stop that node, or join it to this cluster",
+                sender->name, sender->address, signer->name);
+        return ERR_REFUSED;
+    }
     if (!signer->removed)
         return membership_merge(m, &only, now_ms);
     if (log_limit_pass(&limit, now_ms, &suppressed))

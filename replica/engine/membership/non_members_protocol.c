@@ -3,6 +3,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "replica/engine/membership/founding.h"
+
 enum sender_kind { UNKNOWN_SENDER, INVITED, JOIN_PENDING, REMOVED };
 
 static bool has_key_prefix(const struct non_member_message *msg,
@@ -113,10 +115,15 @@ static bool handle_inventory_request(struct non_members *nm, struct link *link,
     if (!reader_done(&r) || nm->read_inventory == NULL)
         return false;
     write_u64(&w, offset);
-    if (membership_has_open_invitation(nm->membership, invitation, msg->now.wall_s))
+    if (offset == JOIN_OFFSET_FOUNDING) {
+        if (nm->membership->roster.count > 0)
+            write_u32(&w, founding_id(&nm->membership->roster));
+    } else if (membership_has_open_invitation(nm->membership, invitation,
+                                              msg->now.wall_s)) {
         w.len += offset == JOIN_OFFSET_PREFIXES
                      ? nm->read_prefixes(nm->arg, bytes + w.len, sizeof bytes - w.len)
                      : nm->read_inventory(offset, bytes + w.len, sizeof bytes - w.len);
+    }
     send_response(link, msg, LINK_INVENTORY, &w);
     return true;
 }

@@ -2,6 +2,7 @@
  * (one per bootstrap of etcd) in the membership simulation (joins.h). */
 #include <string.h>
 
+#include "replica/engine/membership/founding.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/joins/joins.h"
 
@@ -87,7 +88,12 @@ static void check_granted(const struct joins_attempt *attempt,
     const struct public_key *key = &attempt->request.key;
     const struct roster_node *known = roster_find(&i->inviter->membership.roster, key);
     const unsigned number = i->inviter->number;
+    struct joins *w = i->inviter->world;
 
+    if (w->founding_id == 0)
+        w->founding_id = founding_id(roster);
+    if (w->founding_id == 0 || founding_id(roster) != w->founding_id)
+        broken("machine %u grants a list without the cluster's founding id", number);
     if (attempt->cheat == CHEAT_FOREIGN)
         broken("machine %u lets in the log of another cluster", number);
     if (!roster_is_live(roster, key))

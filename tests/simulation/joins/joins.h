@@ -192,6 +192,7 @@ struct joins {
     struct joins_invitation invitation[JOINS_INVITATIONS];
     struct joins_etcd etcd[JOINS_ETCDS];
     struct joins_message in_flight[JOINS_IN_FLIGHT_MAX];
+    uint32_t founding_id; /* in the first roster that was granted; 0 until then */
 };
 
 /* Returns a pointer just past the last machine. */

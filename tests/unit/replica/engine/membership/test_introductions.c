@@ -5,6 +5,7 @@
 #include <sodium.h>
 #include <stdio.h>
 
+#include "replica/engine/membership/founding.h"
 #include "replica/engine/membership/membership.h"
 #include "tests/lib/history.h"
 
@@ -107,6 +108,43 @@ Test(introductions, a_removed_founder_that_has_founded_another_cluster_admits_no
     list(&sender, SENDER, RESET, false);
     list(&reset, RESET, RESET, false);
     list(&reset, OTHER, RESET, false);
+    cr_expect_not(sender_is_admitted());
+}
+
+/* Gives the invited nodes the founding id that results from a first invitation with this key. */
+static void set_founding(struct membership *m, uint8_t invitation)
+{
+    static const struct invitations none;
+    uint32_t order = founding_first_order(&none, &(struct public_key){{invitation}});
+
+    for (size_t i = 1; i < m->roster.count; i++)
+        m->roster.node[i].order = order++;
+}
+
+Test(introductions, a_founder_admits_only_nodes_with_its_founding_id)
+{
+    list(&reset, RESET, RESET, false);
+    list(&reset, OTHER, RESET, false);
+    sender.roster = reset.roster;
+    list(&sender, SENDER, RESET, false);
+    set_founding(&reset, 1);
+    cr_expect_not(sender_is_admitted(),
+                  "version 0.12.0 has founded the sender's cluster");
+    set_founding(&sender, 2);
+    cr_expect_not(sender_is_admitted());
+    set_founding(&sender, 1);
+    cr_expect(sender_is_admitted());
+}
+
+Test(introductions,
+     a_former_cluster_that_has_removed_two_reset_machines_cannot_notify_them)
+{
+    list(&sender, RESET, RESET, true);
+    list(&sender, OTHER, RESET, true);
+    list(&sender, SENDER, OTHER, false);
+    list(&reset, RESET, RESET, false);
+    list(&reset, OTHER, RESET, false);
+    set_founding(&reset, 1);
     cr_expect_not(sender_is_admitted());
 }
 
