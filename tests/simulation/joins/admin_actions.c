@@ -129,6 +129,7 @@ void joins_introduce(struct machine *from, struct machine *to)
  * succeeds. */
 static void forge_introduction(struct machine *to)
 {
+    const struct roster *roster = &to->membership.roster;
     struct introduction forged = {
         .sender = {.order = 9, .name = "forged", .address = "192.0.2.99:4574"},
         .chain = {.count = 1}};
@@ -138,6 +139,9 @@ static void forge_introduction(struct machine *to)
     rng_bytes(&to->world->rng, &key, sizeof key);
     forged.sender.key = forged.chain.all[0].key = key.public;
     forged.sender.inviter = forged.chain.all[0].inviter = to->key.public;
+    /* With the cluster's founding id, only the signature is wrong. */
+    if (roster->count > 0)
+        forged.sender.order = roster->node[roster->count - 1].order + 1;
     send_introduction(
         to, bytes,
         introduction_seal(&forged, &crypto_fast, &key, &to->key.public, nonce, bytes));
