@@ -1,20 +1,17 @@
 /* replica/control/phones/label_correction.c: The request "correct-label" (server/api/openapi.json), which
  * edits a phone's timeline. */
-#include <sodium.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "common/request/join_notes.h"
-#include "common/request/key.h"
+#include "common/base/calendar.h"
 #include "common/request/msg_text.h"
 #include "common/request/refusal.h"
 #include "common/rules/phone_labels.h"
-#include "replica/control/phones/phone_request.h"
+#include "replica/control/phones/phone_removal.h"
 #include "replica/control/token_access.h"
 #include "replica/output/json_text.h"
 #include "replica/phones/former_labels.h"
 
-enum { FOUND_LABEL = 1 }; /* in control_steps.flags */
+enum { FOUND_LABEL = 1, EDITED_PAST_MONTH = 2 }; /* in control_steps.flags */
 
 static bool has(const struct phone_request *r, const char *member)
 {
@@ -55,24 +52,14 @@ static bool moves_removal(const struct timeline *t, uint64_t left_ms, uint64_t m
 static bool redates_removal(const struct phone_store *store, const struct timeline *t,
                             uint64_t ms, struct msg_text label, struct phone_write *write)
 {
-    const struct msg_text old = phone_store_note(store, PHONE_NOTE_STAY);
-    struct stay_note note = stay_note_parse(old);
-    uint64_t *left_ms =
-        stay_note_is_removal(&note) ? &note.left_ms : &note.earlier_left_ms;
+    const struct stay_note note =
+        stay_note_parse(phone_store_note(store, PHONE_NOTE_STAY));
+    const uint64_t left_ms =
+        stay_note_is_removal(&note) ? note.left_ms : note.earlier_left_ms;
 
-    if (t->removed_ms == 0 || stay_note_is_unfinished(&note) ||
-        !moves_removal(t, *left_ms != 0 ? *left_ms : t->removed_ms, ms, label))
-        return false;
-    *left_ms = ms;
-    note = stay_note_parse(stay_note_format(&note, write->value));
-    phone_store_remember(store, PHONE_NOTE_STAY, write);
-    write->request.old =
-        (struct msg_text){memcpy(write->old, old.bytes, old.len), old.len};
-    write->request.compares = write->request.late_provisional = true;
-    randombytes_buf(&write->request.id, sizeof write->request.id);
-    join_note_mark_copy(&write->request.id);
-    key_mark_id(&write->request);
-    return *left_ms != 0; /* A full note omits it. */
+    return t->removed_ms != 0 && !stay_note_is_unfinished(&note) &&
+           moves_removal(t, left_ms != 0 ? left_ms : t->removed_ms, ms, label) &&
+           phone_removal_redate(store, ms, write);
 }
 
 /* The removal's note changes first, because the edits erase the boundary by which a retry finds it. */
@@ -81,13 +68,24 @@ static json_t *hand_over(const struct phone_request *r, const struct timeline *t
 {
     struct timeline_mark edit;
     struct phone_write write;
-    json_t *refusal;
+    unsigned *flags = &r->view->about.ask.steps->flags;
+    json_t *response;
 
-    if (!phone_request_may_backdate(t, since_ms - 1, label, &refusal))
-        return refusal;
+    if (!phone_request_may_backdate(r, t, since_ms - 1, label, &response))
+        return response;
     if (redates_removal(&r->store, t, since_ms - 1, label, &write))
         return phone_request_write(r, &write.request);
-    return apply(r, timeline_hand_over(t, since_ms - 1, label, &edit), &edit);
+    if (timeline_hand_over(t, since_ms - 1, label, &edit)) {
+        /* A handover that moves to a later time also changes the calls before that time. */
+        if (edit.ms != 0 &&
+            edit.ms + 1 < calendar_start_ms(CALENDAR_MONTH, core_wall(r->store.core)))
+            *flags |= EDITED_PAST_MONTH;
+        return apply(r, true, &edit);
+    }
+    response = phone_request_done(r, NULL, NULL);
+    phone_request_warn_of_reprint(r, (*flags & EDITED_PAST_MONTH) != 0 ? 0 : since_ms - 1,
+                                  response);
+    return response;
 }
 
 static json_t *correct(const struct phone_request *r, const struct timeline *t,
@@ -170,4 +168,4 @@ const struct control_request control_correct_label_request = {
     .name = "correct-label",
     .handler = do_correct_label,
     .for_tokens = true,
-    .members = {"phone", "label", "former_label", "since", "at"}};
+    .members = {"phone", "label", "former_label", "since", "at", "force"}};

@@ -33,6 +33,14 @@ bool phone_removal_is_possible(const struct phone_removal *removal,
                                const struct stay_quota *billed, uint64_t left_ms,
                                json_t **refusal);
 
+/* Sets *write to the phone's stay note, in which the user of its last removal has left at left_ms. Returns
+ * false if the note is too full for that. */
+bool phone_removal_redate(const struct phone_store *store, uint64_t left_ms,
+                          struct phone_write *write);
+/* Returns true if the request repeats the last removal, which is complete, with the same or an earlier time.
+ * It then moves that removal: a second one would leave the first, and its settings, beyond an undo. */
+bool phone_removal_moves_last(const struct phone_removal *removal, uint64_t left_ms);
+
 /* Describes the settings that the removal will delete, as in struct stay_note. */
 void phone_removal_save_settings(const struct phone_removal *removal,
                                  char text[STAY_SETTINGS_SIZE]);

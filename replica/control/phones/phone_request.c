@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/calendar.h"
 #include "common/conf/datetime.h"
 #include "common/request/key.h"
 #include "common/request/note_validation.h"
@@ -201,8 +202,20 @@ bool phone_request_past_time(const struct phone_request *r, const char *member,
     return expected == NULL || reject(member, expected, response);
 }
 
-bool phone_request_may_backdate(const struct timeline *t, uint64_t ms,
-                                struct msg_text label, json_t **response)
+/* A past time with the wrong year is either in the future or at least a year old. */
+static bool check_year(const struct phone_request *r, uint64_t ms, json_t **response)
+{
+    if (ms + UINT64_C(365) * 24 * 3600 * 1000 > core_wall(r->store.core) ||
+        json_get_true(r->json, "force"))
+        return true;
+    *response = phone_request_obstacle(
+        "too_old", "not backdated", "that time is more than a year ago", "Check the year",
+        r->view->token != NULL ? "force=true" : "--force");
+    return false;
+}
+
+bool phone_request_may_backdate(const struct phone_request *r, const struct timeline *t,
+                                uint64_t ms, struct msg_text label, json_t **response)
 {
     const struct msg_text displaced = timeline_displaced(t, ms, label);
     char message[2 * TEXT_MAX_BYTES];
@@ -215,7 +228,7 @@ bool phone_request_may_backdate(const struct timeline *t, uint64_t ms,
         *response =
             json_pack("{s:s, s:s, s:o}", "status", status_name(STATUS_DENIED), "type",
                       "displaces_label", "error", json_of_bytes(message, (size_t)len));
-    return displaced.len == 0;
+    return displaced.len == 0 && check_year(r, ms, response);
 }
 
 enum status phone_request_status(const struct control_view *view)
@@ -247,6 +260,15 @@ void phone_request_add_warning(json_t *response, const char *type, const char *m
         json_object_set_new(response, "warnings", json_array());
     json_array_append_new(json_object_get(response, "warnings"),
                           json_pack("{s:s, s:s}", "type", type, "message", message));
+}
+
+void phone_request_warn_of_reprint(const struct phone_request *r, uint64_t ms,
+                                   json_t *response)
+{
+    if (ms + 1 < calendar_start_ms(CALENDAR_MONTH, core_wall(r->store.core)))
+        phone_request_add_warning(
+            response, "reprint",
+            "The phone's user has changed in a month that has ended. Reprint the bills from that month on.");
 }
 
 json_t *phone_request_conflict(const char *type, const char *message)

@@ -56,13 +56,17 @@ bool phone_request_label(const struct phone_request *r, const char *member,
                          struct msg_text *label, json_t **response);
 bool phone_request_past_time(const struct phone_request *r, const char *member,
                              uint64_t *ms, json_t **response);
-/* Refuses in the same way to give the time after `ms` to `label`, if another label would disappear. */
-bool phone_request_may_backdate(const struct timeline *t, uint64_t ms,
-                                struct msg_text label, json_t **response);
+/* Refuses in the same way to give the time after `ms` to `label`, if a later label would disappear, or if
+ * that time is a year ago and the request has no "force". */
+bool phone_request_may_backdate(const struct phone_request *r, const struct timeline *t,
+                                uint64_t ms, struct msg_text label, json_t **response);
 /* Returns {"status", "phone", "changed"}, with a warning unless `message` is NULL. */
 json_t *phone_request_done(const struct phone_request *r, const char *warning_type,
                            const char *message);
 void phone_request_add_warning(json_t *response, const char *type, const char *message);
+/* Adds the warning "reprint" if the time after `ms`, whose user has changed, begins before this month. */
+void phone_request_warn_of_reprint(const struct phone_request *r, uint64_t ms,
+                                   json_t *response);
 /* Returns an error with the status DENIED. */
 json_t *phone_request_conflict(const char *type, const char *message);
 /* Returns a conflict whose cause and remedy are also members, for clients that word their own

@@ -10,7 +10,8 @@ import {amountFormat, fetchStay, hasBegun, staySheet} from "./stay_sheet.js";
 /**
  * @typedef {import("./phone.js").Phone} Phone
  * @typedef {{name: string, period: string, amount: number | null, kind: string | null, resets: boolean}} Total
- * @typedef {{n: number, since_ms: number | null, quota: string, unfinished: "check-out" | "undo" | null,
+ * @typedef {{n: number, since_ms: number | null, left_ms?: number, quota: string,
+ *            unfinished: "check-out" | "undo" | null,
  *            may_check_out: boolean, may_undo: boolean, removed?: boolean, undo_is_late: boolean,
  *            totals: Total[]}} OpenStay
  * @typedef {{phone: Phone, statements: import("./stay_sheet.js").StayStatements, calls: number, prices: string,

@@ -1,6 +1,6 @@
 // The labels of phones, such as "Room 201". They are the entries of an ordinary list, whose keys are the phones.
-import {may, pacedListing, request} from "./api.js";
-import {$, element, notifyWritten, openDialog, setText} from "./dom.js";
+import {may, pacedListing, problemType, refusalText, request} from "./api.js";
+import {$, element, notifyWritten, openDialog, questionsOf, setText} from "./dom.js";
 import {isConflict, putNote} from "./note_writes.js";
 
 export const LABELS_LIST = "phone-labels";
@@ -35,7 +35,7 @@ export const labelElement = label => label ? element("bdi", {className: "label"}
 /** A token that may not see a label is not offered to replace it. */
 export const mayEditLabels = () => may("read", LABELS_LIST) && may("write", LABELS_LIST);
 
-/** @param {string} phone @param {Record<string, string | number>} correction LabelCorrection in openapi.json. */
+/** @param {string} phone @param {Record<string, unknown>} correction LabelCorrection in openapi.json. */
 const correctLabel = (phone, correction) => request("POST", "phone/label/correct", {phone}, correction);
 
 /** Returns a button that corrects the name of a row's user, or "". @param {import("./bill_minutes.js").Row} row */
@@ -68,6 +68,11 @@ export function openLabel({phone, label = "", former_label: lastLabel = "", has_
         }
         throw error;
     };
+    const ask = questionsOf(dialog, "Save");
+    /** @param {boolean} force */
+    const backdate = async force => notifyWritten(
+        `Saved the label of ${phone}, also for its calls since then.`,
+        await correctLabel(phone, {label: field.value.trim(), since: sinceField.value, force}));
 
     setText($("h2", dialog), `Label of ${phone}`);
     field.value = label;
@@ -83,8 +88,11 @@ export function openLabel({phone, label = "", former_label: lastLabel = "", has_
         const value = field.value.trim(), wrong = earlierBox.checked && formerLabel();
 
         if (sinceField.value)
-            return notifyWritten(`Saved the label of ${phone}, also for its calls since then.`,
-                                 await correctLabel(phone, {label: value, since: sinceField.value}));
+            return backdate(false).catch(error => {
+                if (problemType(error) !== "too_old")
+                    throw error;
+                return ask(refusalText(error)) ? backdate(true) : false;
+            });
         if (value === "" && !expected)
             return notifyWritten("", {status: "FINAL", found: false}, `${phone} has no label.`);
         const result = await putNote({name: LABELS_LIST, of: phone, value}, expected).then(saved => {

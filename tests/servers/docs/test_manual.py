@@ -367,7 +367,7 @@ class Json(Cluster):
         self.ask("credit, top-up", node, "top-up", "399", "--calls", "5")
         node.ctl("phone", "Lobby", "--label", "Lobby")
         self.ask("phone", node, "phone", "lobby")
-        self.ask("check-out", node, "phone", "Lobby", "--remove")
+        self.ask("check-out", node, "phone", "Lobby", "--remove", "--since", "1s")
         self.ask("phone", node, "phone", "Lobby")
         self.ask("token", node, "token", "desk", "--role", "desk")
         dial_out(node, "302", {"MONTHLY_MINUTES": "9"})
@@ -433,7 +433,8 @@ class Json(Cluster):
             run(AGICALL, node.url("count"), *quota, "of=310", "call-details=42//call.4")
         key = json.loads(node.ctl("--json", "statement", "prepaid", "--of", "310").stdout.splitlines()[0])["key"]
         for command in (f"call {key} --waive --reason complaint", "bill --of 310 --by call",
-                        "statement minutes --of 310", "call --add --of 311 --answered 2026-01-01 --seconds 5"):
+                        "statement minutes --of 310",
+                        "call --add --of 311 --answered 2026-01-01 --seconds 5 --route abroad --force"):
             self.ask(command.split()[0], node, *command.split())
 
     def ask_for_changed_bills(self):

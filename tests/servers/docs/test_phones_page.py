@@ -1,6 +1,7 @@
 """Runs the commands of deploy/docs/phones.md in order."""
 
 import re
+import time
 from pathlib import Path
 
 from support.front_desk import FrontDesk
@@ -23,6 +24,7 @@ class PhonesPage(FrontDesk):
             self.server.ctl("price", route, price, "EUR")
         page, rooms = manual_page("phones.md"), Path(self.folder, "rooms.csv")
         rooms.write_text(re.search(r"(?s)```csv\n(.*?)```", page)[1], encoding="utf-8")
+        page = page.replace("--since 2026-01-30", f"--since {time.strftime('%F')}")
         results = run_examples(self, self.server, page.replace(rooms.name, str(rooms)))
         self.assertEqual({done.stderr for done in results}, {""})
         self.assertRegex("".join(done.stdout for done in results), "(?s)Locked by.*38 to bill.*undone.*Room 202")

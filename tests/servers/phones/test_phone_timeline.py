@@ -70,9 +70,9 @@ class Timeline(TimedTest):
                 ((*ann, to_ben, "check-out", "check-out --undo", 8), [12, 3]),
                 ((*ann, "--remove --label Ben", "--label Ben --since {2}"), [6, 1]),
                 ((*ann, to_ben, 8, "--label Ben --since {6}", 16), [16, 15]),
-                ((*ann, "--remove", "--remove --since {3}"), [4, 0, 3]),
+                ((*ann, "--remove", "--remove --since {3}"), [4, 3]),
                 ((*ann, "--remove --label Ben --since {2}", "--remove --label Cy --since {3}"), [4, 2, 1]),
-                ((*ann, "check-out", 8, "--remove --force", "--remove --since {2}"), [8, 0, 0, 7]),
+                ((*ann, "check-out", 8, "--remove --force", "--remove --since {2}"), [8, 0, 7]),
                 (("check-out", 1, 2, 4, "--remove --force --since {3}"), [4, 3, 0]),
                 ((*ann, "check-out", 8, "--remove --force --since {2}"), [8, 0, 7])), 201):
             with self.subTest(steps=steps):
@@ -129,6 +129,60 @@ class Timeline(TimedTest):
             done = node.ctl("phone", "201", *options.split(), check=False)
             self.assertEqual((done.returncode, message in done.stderr), (code, True), done.stderr)
         self.assertEqual(bill(node), [("Ann", 1), ("Ben", 2), ("Cy", 4)])
+
+    def test_a_wrong_year_needs_force(self):
+        node = self.timed_node("pbx")
+        for phone, options in ("201", ()), ("202", ("--remove",)):
+            self.play(node, phone, 1, "--label Ann", 2)
+            handover = "phone", phone, *options, "--label", "Hal", "--since"
+            done = node.ctl(*handover, "2036-11-02", check=False)
+            self.assertEqual((done.returncode, "Check the year, or add --force" in done.stderr), (1, True), done.stderr)
+            self.assertEqual(bill(node, "--of", phone), [("Ann", 3)])
+            node.ctl(*handover, "2036-11-02", "--force")
+            self.assertEqual(bill(node, "--of", phone), [("Hal", 3)])
+        self.play(node, "203", 1, 2, "--label Ann", "--remove --label Hal --since {1}")
+        self.assertEqual(bill(node, "--of", "203"), [("Ann", 1), ("Hal", 2)])
+
+    def test_a_removal_that_is_repeated_with_an_earlier_time_moves_and_is_undone_at_once(self):
+        node = self.timed_node("pbx")
+        for phone, first in enumerate(("--label Cy --since {3}", "--label Cy --since {2}", "--label Cy", ""), 201):
+            with self.subTest(first=first):
+                phone = str(phone)
+                times = self.play(node, phone, "--label Ann --minutes 100", 1, 2, 4, "lock", f"--remove {first}", 8,
+                                  "--calls 5")
+                node.ctl("phone", phone, "--remove", "--label", "Cy", "--since", times[2])
+                self.assertEqual(bill(node, "--of", phone), [("Ann", 1), ("Cy", 14)])
+                self.assertEqual([stay["to_bill"] for stay in rows(node, f"stays {phone}")], [14, 1])
+                node.ctl("check-out", phone, "--undo")
+                shown, = rows(node, f"phone {phone}")
+                self.assertEqual((shown["state"], [each["max"] for each in shown["allowances"]]), ("locked", [100, 5]))
+                self.assertEqual(bill(node, "--of", phone), [("Ann", 15)])
+                self.assertEqual([stay["to_bill"] for stay in rows(node, f"stays {phone}")], [15])
+
+    def test_a_phone_shows_the_stay_that_a_backdated_removal_has_begun(self):
+        node = self.timed_node("pbx")
+        for phone, steps in enumerate((("--remove --label Ida --since {2}",),
+                                       ("check-out", "--remove --label Ida --since {2}"),
+                                       ("--remove --label Ida --since {2}", "check-out", "check-out --undo")), 201):
+            with self.subTest(steps=steps):
+                self.play(node, str(phone), "--label Ann", 1, 2, *steps)
+                shown, = rows(node, f"phone {phone}")
+                self.assertEqual(shown["stay"]["left_ms"], rows(node, f"stays {phone}")[0]["from_ms"])
+        self.assertRegex(node.ctl("phone", "201").stdout,
+                         "(?s)No calls since its removal was entered\n.*stay +since 2037-11-02 10:(49|50)")
+
+    def test_a_change_of_user_in_a_month_that_has_ended_asks_for_a_reprint(self):
+        node = self.timed_node("pbx")
+        self.play(node, "201", "--label Ann", 1)
+        for command, warns in (("phone 201 --remove --label Ida --since 2037-11-01", False),
+                               ("phone 201 --remove --label Ida --since 2037-10-25", True),
+                               ("check-out 201 --undo", True),
+                               ("phone 201 --remove --label Ida --since 2037-10-20", True),
+                               ("phone 201 --label Ida --since 2037-10-15", True),
+                               ("phone 201 --label Ida --since 2037-11-01", True),
+                               ("phone 201 --label Ida --since 2037-11-02", False)):
+            done = node.ctl(*command.split())
+            self.assertEqual("Reprint the" in done.stdout + done.stderr, warns, command)
 
     def test_a_removal_that_was_dated_too_early_is_undone_instead_of_repeated(self):
         node = self.timed_node("pbx")
@@ -238,6 +292,9 @@ class OverHttp(FrontDesk):
         for body in {"label": "X"}, {"since": first}, {"label": "", "at": first}, {"label": "X", "since": "2099-01-01"}:
             self.http("POST", path, body, 400)
         self.assertEqual(bill(self.server), [("Ann", 1), ("Ben", 2), ("Cy", 4)])
+        path, body = "phone/label/correct?phone=202", {"label": "Di", "since": "2020-01-01"}
+        self.assertEqual(self.http("POST", path, body, 409)["type"], "too_old")
+        self.assertEqual(self.http("POST", path, {**body, "force": True})["warnings"][0]["type"], "reprint")
         self.assert_described()
 
     def test_activity_has_a_removal_once_although_a_handover_has_moved_it(self):

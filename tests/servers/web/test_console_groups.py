@@ -24,6 +24,25 @@ class Groups(HotelConsoleTest):
         self.wait("#statement", lambda _: self.window.run("return window.printed"))
         return self.window.run("return window.printed")
 
+    def test_a_handover_of_more_than_a_year_ago_must_be_confirmed(self):
+        self.visit("phones")
+        for phone, button, dialog, field in (("302", "#phone-remove", "#removal", "#removal-label"),
+                                             ("303", "#phone-edit-label", "#label", "#label-text")):
+            self.hand_over(phone, f"Ann {phone}", 1)
+            self.go(f"#phone?of={phone}")
+            self.wait_text("#phone-label", f"Ann {phone}")
+            self.click(button)
+            self.wait_text(dialog, "earlier than now")
+            self.enter(field, f"Hal {phone}")
+            self.enter(f"{dialog}-since", "2020-03-01T12:00")
+            self.click(f"{dialog} .primary")
+            self.wait_text(dialog, "Check the year")
+            self.wait_text(f"{dialog} .primary", "anyway")
+            self.assertNotIn("Hal", self.server.ctl("phone", phone).stdout)
+            self.click(f"{dialog} .primary")
+            self.wait_text("#phone-label", f"Hal {phone}")
+            self.wait_text("body", "Reprint the bills")
+
     def test_a_company_that_has_moved_out_gets_only_its_own_calls(self):
         self.server.ctl("price", "national", "0.10", "EUR")
         self.hand_over("302", "Acme: Bne Okafor-Featherstonehaugh", 11)
