@@ -9,7 +9,6 @@
 #include "common/request/call_report.h"
 #include "common/request/note_validation.h"
 #include "common/rules/quota_names.h"
-#include "common/text/time_text.h"
 #include "replica/control/phones/phone_request.h"
 #include "replica/control/phones/price_list.h"
 #include "replica/history/call_note.h"
@@ -20,7 +19,6 @@
 enum { FUTURE_MS = 60 * 1000 };
 /* This is in 2001. A time in seconds would be far below it. */
 #define EARLIEST_MS UINT64_C(1000000000000)
-#define YEAR_MS     (UINT64_C(365) * 24 * 3600 * 1000)
 
 /* Each parser returns NULL, or else a static message that says what was expected. */
 
@@ -190,21 +188,6 @@ static const char *parse_added(const json_t *json, uint64_t now_ms,
     return NULL;
 }
 
-/* A past call with the wrong year is either in the future or at least a year old. */
-static bool check_year(const struct control_view *view, const struct call_note *note,
-                       json_t **response)
-{
-    char time[TIME_TEXT_SIZE], cause[64];
-
-    if (note->time_ms + YEAR_MS > core_wall(view->core))
-        return true;
-    time_text_plain(note->time_ms, time);
-    snprintf(cause, sizeof cause, "%.19s is more than a year ago", time);
-    *response = phone_request_obstacle("too_old", "nothing was changed", cause,
-                                       "Check the year", "force");
-    return false;
-}
-
 /* One call without a price would leave the phone's whole bill without a charge. */
 static bool check_price(const struct control_view *view, const struct call_note *note,
                         json_t **response)
@@ -232,13 +215,13 @@ static bool check_price(const struct control_view *view, const struct call_note 
 }
 
 /* Refuses what is probably a typing error. Asterisk's own command for a lost report has none. */
-static bool is_plausible(const struct control_view *view, const json_t *json,
-                         const struct call_note *note, json_t **response)
+static bool is_plausible(const struct phone_request *r, const struct call_note *note,
+                         json_t **response)
 {
     return note->origin == CALL_ADDED_BY_ID ||
-           ((json_get_true(json, "force") || check_year(view, note, response)) &&
+           (phone_request_check_year(r, note->time_ms, response) &&
             (strcmp(note->quota, MINUTES_QUOTA) != 0 ||
-             check_price(view, note, response)));
+             check_price(r->view, note, response)));
 }
 
 bool call_options_of_add(const struct control_view *view, const json_t *json,
@@ -259,7 +242,7 @@ bool call_options_of_add(const struct control_view *view, const json_t *json,
                       ? "the phone's name is too long to store the call"
                       : NULL,
                   response) ||
-        !is_plausible(view, json, &note, response))
+        !is_plausible(&r, &note, response))
         return false;
     *response = NULL;
     return json_object_update_new(change,

@@ -202,15 +202,15 @@ bool phone_request_past_time(const struct phone_request *r, const char *member,
     return expected == NULL || reject(member, expected, response);
 }
 
-/* A past time with the wrong year is either in the future or at least a year old. */
-static bool check_year(const struct phone_request *r, uint64_t ms, json_t **response)
+bool phone_request_check_year(const struct phone_request *r, uint64_t ms,
+                              json_t **response)
 {
     if (ms + UINT64_C(365) * 24 * 3600 * 1000 > core_wall(r->store.core) ||
         json_get_true(r->json, "force"))
         return true;
     *response = phone_request_obstacle(
-        "too_old", "not backdated", "that time is more than a year ago", "Check the year",
-        r->view->token != NULL ? "force=true" : "--force");
+        "too_old", "nothing was changed", "that time is more than a year ago",
+        "Check the year", r->view->token != NULL ? "force=true" : "--force");
     return false;
 }
 
@@ -228,7 +228,7 @@ bool phone_request_may_backdate(const struct phone_request *r, const struct time
         *response =
             json_pack("{s:s, s:s, s:o}", "status", status_name(STATUS_DENIED), "type",
                       "displaces_label", "error", json_of_bytes(message, (size_t)len));
-    return displaced.len == 0 && check_year(r, ms, response);
+    return displaced.len == 0 && phone_request_check_year(r, ms, response);
 }
 
 enum status phone_request_status(const struct control_view *view)

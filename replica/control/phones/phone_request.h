@@ -56,8 +56,11 @@ bool phone_request_label(const struct phone_request *r, const char *member,
                          struct msg_text *label, json_t **response);
 bool phone_request_past_time(const struct phone_request *r, const char *member,
                              uint64_t *ms, json_t **response);
-/* Refuses in the same way to give the time after `ms` to `label`, if a later label would disappear, or if
- * that time is a year ago and the request has no "force". */
+/* Refuses in the same way a time that is a year ago, unless the request has "force". A past time with a
+ * mistyped year is either that old or in the future. */
+bool phone_request_check_year(const struct phone_request *r, uint64_t ms,
+                              json_t **response);
+/* Refuses to give the time after `ms` to `label`, for its year or if a later label would disappear. */
 bool phone_request_may_backdate(const struct phone_request *r, const struct timeline *t,
                                 uint64_t ms, struct msg_text label, json_t **response);
 /* Returns {"status", "phone", "changed"}, with a warning unless `message` is NULL. */
