@@ -90,7 +90,7 @@ PHONE_OPERATIONS = [
     ("PUT", "/v1/prices?route=abroad&price=1&currency=EUR", "route-prices", "read write"),
     ("DELETE", "/v1/prices?route=abroad&preview=true", "route-prices", "read write"),
     ("GET", "/v1/statements/{name}?of=201&stay=this", "minutes", "read history"),
-    ("POST", "/v1/calls?phone=203&answered=2026-01-02T12:00&seconds=5", "TALLY_call", "write"),
+    ("POST", "/v1/calls?phone=203&answered=2026-01-02T12:00&seconds=5&route=abroad&force=true", "TALLY_call", "write"),
     ("PUT", "/v1/calls/{key}?waive=true", "TALLY_call", "write"),
     ("DELETE", "/v1/calls/{key}", "TALLY_call", "write"),
 ]
@@ -333,7 +333,8 @@ class Access(ApiTest):
         node = self.start(tokens)
         for label in "Bne", "Ben":
             node.ctl("phone", "203", "--label", label)
-        added = json.loads(node.ctl(*"--json call --add --of 203 --answered 2026-01-01 --seconds 5".split()).stdout)
+        addition = "call --add --of 203 --answered 2026-01-01 --seconds 5 --force"
+        added = json.loads(node.ctl("--json", *addition.split()).stdout)
         for number, (method, template, name, rights) in enumerate(PHONE_OPERATIONS):
             if number % 8 == 7:
                 self.reload(tokens)  # A new API process has seen no failed logins.

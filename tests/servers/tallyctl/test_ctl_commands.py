@@ -22,7 +22,7 @@ WORDS = {"get": ["votes"], "config": ["show"], "count": ["votes"], "add": ["vote
          "backup": ["/nowhere/backup"], "phone": ["anna"], "unlock": ["anna"], "lock": ["anna", "--force"],
          "stays": ["anna"], "check-out": ["anna"],
          "credit": ["bert", "--minutes", "5", "--force"], "top-up": ["bert", "--calls", "5", "--force"],
-         "call": ["--add", "--of", "bert", "--answered", "2026-01-01", "--seconds", "5"],
+         "call": ["--add", "--of", "bert", "--answered", "2026-01-01", "--seconds", "5", "--force"],
          "restore": ["/nowhere/backup"],
          "set": ["votes", "9"], "import": [os.path.join(ROOT, "tests", "fuzz", "corpus", "totals_file", "tabs")],
          "retire": ["votes", "--undo"], "close": ["election"], "recall": ["agent"], "remember": ["agent=201"],
