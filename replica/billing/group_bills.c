@@ -1,5 +1,6 @@
 #include "replica/billing/group_bills.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "common/base/array.h"
@@ -34,6 +35,7 @@ static bool add_row(struct groups *groups, const struct user_bill *row)
             return false;
         groups->at[groups->count++] = (struct group){0};
     }
+    assert(groups->count > 0);
     group = &groups->at[json_integer_value(json_object_get(groups->index_of_key, key))];
     /* NOLINTNEXTLINE(bugprone-sizeof-expression): The elements are pointers. */
     if (!ARRAY_RESERVE(group->row, group->count, group->capacity))

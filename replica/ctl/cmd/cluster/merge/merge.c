@@ -198,7 +198,8 @@ static void read_plan(struct merge *m, const json_t *positions)
     if (facts.is_to_merge) {
         facts.former_claims = former_claims = added_positions_list(&w->log->ctl);
         w->failed = former_claims == NULL;
-        facts.cluster_claims = cluster_claims = recall_claims(w, former_claims);
+        cluster_claims = recall_claims(w, former_claims);
+        facts.cluster_claims = cluster_claims;
         merge_writer_read_cursor(w);
         facts.cursor = w->cursor;
     }
