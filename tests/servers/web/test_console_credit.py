@@ -133,14 +133,14 @@ class PhoneButtons(HotelConsoleTest):
         self.wait_closed()
         self.assertEqual(self.totals(), {"prepaid": 1})
 
-    def test_undoing_a_removal_says_what_does_not_return(self):
+    def test_undoing_a_removal_says_what_returns(self):
         self.talk(7)
         self.server.ctl("phone", "302", "--remove", "--label", "Bo Ek")
         self.visit("phone?of=302")
         self.wait_rows("#phone-undo-check-out", "Undo removal")
         self.click("#phone-undo-check-out")
         self.wait_text("#confirm-title", "Undo the removal of 302")
-        self.confirm("label returns")
+        self.confirm("label, lock and allowances return")
         self.server.ctl("check-out", "302")
         self.wait_rows("#phone-undo-check-out", "Undo check-out")
 
