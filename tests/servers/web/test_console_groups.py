@@ -136,5 +136,5 @@ class Groups(HotelConsoleTest):
         self.assertNotIn("The total was reset", self.texts("#statement")[0])
         self.click("#phone-undo-check-out")
         self.confirm("label, lock and allowances return")
-        self.wait_text("#warning", "Undid the removal of 302")
+        self.wait_text("#notice", "Undid the removal of 302")
         self.wait_text("#phone-label", "Ann")
