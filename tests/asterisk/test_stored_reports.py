@@ -1,8 +1,8 @@
 """A report that waits for its node is also in AstDB, so it is billed even if Asterisk stops or crashes meanwhile."""
 
+import os
 import signal
 import sqlite3
-import time
 from collections import Counter
 from contextlib import closing
 
@@ -12,7 +12,7 @@ from support.asterisk.metered_calls import DIAL, meter
 from support.asterisk.metered_office import number_on, reported
 from support.asterisk.one_asterisk import doctor_findings
 from support.asterisk.outage_calls import MONTHLY, OUTAGE_CHANNELS, SENDERS, OutageTest
-from support.harness import eventually, seconds
+from support.harness import eventually
 
 
 class StoredReports(OutageTest):
@@ -22,9 +22,13 @@ class StoredReports(OutageTest):
     def doctor(self):
         return doctor_findings(self.node_, self.folder, self.office.pbx.chroot, self.office.pbx.ami_port, "backlog")
 
+    def astdb(self):
+        return f"{self.office.pbx.root}/lib/astdb.sqlite3"
+
     def crash(self):
         self.wait_stored(self.ledger.total())
-        time.sleep(seconds(1.5))  # AstDB commits once a second.
+        # SQLite deletes the journal when AstDB commits, which it does once a second.
+        eventually(lambda: not os.path.exists(f"{self.astdb()}-journal"), 30, "AstDB commits the reports")
         self.office.pbx.kill()
 
     def test_the_calls_of_an_outage_are_billed_after_a_crash_and_a_stop(self):
@@ -73,7 +77,7 @@ class StoredReports(OutageTest):
         self.node_.kill()
         self.place_calls(4)
         self.crash()
-        with closing(sqlite3.connect(f"{self.office.pbx.root}/lib/astdb.sqlite3")) as astdb, astdb:
+        with closing(sqlite3.connect(self.astdb())) as astdb, astdb:
             astdb.execute("UPDATE astdb SET value = rtrim(value, '0123456789') || '1700000000'"
                           " WHERE key LIKE '/tally-reports/%'")
         self.node_.start()
