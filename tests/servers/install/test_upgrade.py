@@ -292,7 +292,11 @@ class PeerBelowTheReadLevel(Cluster):
     def test_it_gets_no_data_both_sides_say_why_and_the_totals_merge_after_its_upgrade(self):
         new, old = self.member("new", more="join-wait = 1s"), self.member("old")
         old.programs, old.more = outdated_programs(self.folder), "join-wait = 1s"
-        self.acquainted([new, old])
+        self.acquainted([new, old], start=False)
+        # The old node starts first, because a joining node would wait for the data that the upgrade notice implies.
+        for node in old, new:
+            node.launch()
+            self.wait_counting(node)
         self.wait_for_status(new, "peer old is refused, because its version is too old.*upgrade it")
         self.assertEqual([node.count("hits")["TALLY_STATUS"] for node in (new, old, new)], ["PROVISIONAL"] * 3)
         # A peer that connects is sent the blocks that it lacks, so the refusal must arrive in their place.
