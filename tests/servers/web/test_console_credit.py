@@ -175,5 +175,5 @@ class PhoneButtons(HotelConsoleTest):
         self.click("#phone-remove")
         self.wait_text("#removal-obstacle", "3 minutes to bill since its last check-out")
         self.click("#removal .primary")
-        self.wait_text("#phone-stay", "Removed")
+        self.wait_text("#notice", "Removed 302")
         self.assertEqual(describe(self.server, "302")["state"], "unknown")
