@@ -21,6 +21,15 @@ TOKENS = (token("anna", read="*", write="*", history="*", correct="*") +
           token("dora", read="*"))
 PREPAID = "[script prepaid]\ncounter = prepaid\nof = ${callerid}\nby = ${arg1}\n"  # from recipes.md
 
+# JavaScript that delays every write. A test that does not wait for a write then fails always, not only under load.
+SLOW_WRITES = """
+    const send = window.fetch;
+    window.fetch = async (url, options) => {
+        if ((options?.method ?? "GET") !== "GET")
+            await new Promise(resolve => setTimeout(resolve, 200));
+        return send(url, options);
+    };"""
+
 
 class ConsoleTest(ApiTest):
     @classmethod
@@ -29,6 +38,7 @@ class ConsoleTest(ApiTest):
             raise unittest.SkipTest(why)
         cls.window = browser.Browser()
         cls.addClassCleanup(cls.window.close)
+        cls.window.devtools("Page.addScriptToEvaluateOnNewDocument", source=SLOW_WRITES)
 
     def open(self, size, dark=False, fragment="notes"):
         self.window.resize(*size, dark)
