@@ -85,10 +85,10 @@ class ConsoleTest(ApiTest):
         self.wait("dialog", lambda texts: not texts, limit)
 
     def click(self, selector):
-        """Clicks once the element's view has been loaded, because loading moves and replaces elements.
-        A form pauses after a question or an error."""
+        """Clicks once the element is enabled and its view has been loaded, because loading moves and replaces
+        elements. A form pauses after a question or an error."""
         def clicked():
-            self.wait(f":is({selector}):not(.loading *, .paused button:not(.cancel))", bool)
+            self.wait(f":is({selector}):not(:disabled, .loading *, .paused button:not(.cancel))", bool)
             self.window.run("document.querySelector(arguments[0])?.scrollIntoView({block: 'center'})", selector)
             try:
                 self.window.act(selector, "click")

@@ -233,7 +233,8 @@ class Charges(PricesTest):
         self.confirm("")
         self.wait_text("#phone-bill .settlement", "1,001.658")
         self.check_both_layouts("priced-stay")
-        for page in "stay=last", "month=2027-03", "first=2027-03-08&last=2027-03-08":
+        # The stay is in the middle, so that each title differs from the one before.
+        for page in "month=2027-03", "stay=last", "first=2027-03-08&last=2027-03-08":
             self.go(f"phone?of=302&name=minutes&{page}")
             self.wait_text("#statement h3", "one stay" if "stay" in page else "302, minutes")
             self.wait_rows("#statement .calls td:last-child",
