@@ -6,9 +6,11 @@ import json
 import os
 import re
 import shutil
+import stat
 import subprocess
 import tempfile
 import unittest
+from pathlib import Path
 
 import pytest
 
@@ -63,6 +65,21 @@ class Container(unittest.TestCase):
         podman("stop", "--time", "60", self.name)
         self.assertEqual(json.loads(call.communicate()[0])["number"], 1)
         self.assertEqual(podman("inspect", "--format", "{{.State.ExitCode}}", self.name).stdout, "0\n")
+
+    def test_a_mounted_directory_shows_the_host_the_locked_phones_while_the_container_is_stopped(self):
+        locks = Path(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("TALLY_TMP"))), "locks.conf")
+        os.chown(locks.parent, 4573, 4573)
+        podman("rm", "--force", "--time", "60", self.name)
+        self.start("--volume", f"{locks.parent}:/var/lib/tally.locks")
+        self.run_inside("tallyctl", "lock", "201", "--force")
+        eventually(lambda: locks.exists() and "phone-201=1" in locks.read_text("ascii"), 20, "the lock is listed")
+        podman("stop", "--time", "60", self.name)
+        self.assertRegex(locks.read_text("ascii"), r"\[locked\]\nphone-201=1\n(?s:.*)expires=\d+")
+        self.assertTrue(locks.stat().st_mode & stat.S_IROTH)
+
+    def test_a_lock_leaves_the_node_healthy_without_that_directory(self):
+        self.run_inside("tallyctl", "lock", "201", "--force")
+        self.run_inside("tallyctl", "status")
 
     def test_health_check_passes_while_the_node_is_serving(self):
         podman("healthcheck", "run", self.name)
