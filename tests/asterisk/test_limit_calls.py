@@ -188,7 +188,13 @@ class LimitCalls(LimitCallTest):
         self.start_call()
         self.wait_bridged()
         called = self.channel(r"Local/talks@.*;1")
-        self.ami_action("Atxfer", Channel=called, Exten="2", Context="phones")
+        self.ami_action("Setvar", Channel=called, Variable="TRANSFER_CONTEXT", Value="phones")
+        for key in "*2":
+            self.ami_action("PlayDTMF", Channel=called, Digit=key, Receive="yes")
+        # Asterisk sometimes loses a key that arrives as its prompt begins, as those of the action Atxfer do.
+        # So wait for the dial tone, which it logs as missing here.
+        eventually(lambda: "no dial for indications" in self.log()[self.log_offset:], 20, "the prompt has ended")
+        self.ami_action("PlayDTMF", Channel=called, Digit="2", Receive="yes")
         self.expect("rings")
         caller, target = self.channel(r"Local/out-.*;2"), self.channel(r"Local/2@.*;1")
         # Asterisk calls the target before it has finished setting up the transfer.
