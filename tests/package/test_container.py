@@ -77,9 +77,9 @@ class Container(unittest.TestCase):
         self.assertRegex(locks.read_text("ascii"), r"\[locked\]\nphone-201=1\n(?s:.*)expires=\d+")
         self.assertTrue(locks.stat().st_mode & stat.S_IROTH)
 
-    def test_a_lock_leaves_the_node_healthy_without_that_directory(self):
+    def test_without_a_directory_for_locks_the_status_warns_but_succeeds(self):
         self.run_inside("tallyctl", "lock", "201", "--force")
-        self.run_inside("tallyctl", "status")
+        eventually(lambda: "cannot write locks.conf" in self.run_inside("tallyctl", "status").stdout, 20, "it warns")
 
     def test_health_check_passes_while_the_node_is_serving(self):
         podman("healthcheck", "run", self.name)
