@@ -106,10 +106,9 @@ static void check_peer_connection(struct verdict *v, const json_t *peer, const c
         verdict_add(
             v, VERDICT_ATTENTION,
             "peer %s at %s is reachable but does not respond, %s\n"
-            "if tallyctl cluster there shows this cluster without this node for over a "
-            "minute, that machine has returned to an earlier state: get a join token "
-            "there, and run tallyctl cluster join TOKEN here. If that machine was "
-            "reinstalled, run:\n"
+            "if tallyctl cluster there does not list this node for over a minute, that "
+            "machine has returned to an earlier state: get a join token there, and run "
+            "tallyctl cluster join TOKEN here. If that machine was reinstalled, run:\n"
             "  tallyctl cluster remove %s",
             name, json_get_text(peer, "address", "?"), when, name);
     else if (!json_get_true(peer, "connected"))

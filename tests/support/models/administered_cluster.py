@@ -387,7 +387,7 @@ class Administrator:
             if any(entry["key"] == reports[node]["key"] for entry in listed(reports[helpers[0]])):
                 self._attempt(self._remove_name, moved[1], node, helpers[0])
             self._attempt(self.join, node, helpers[0], "--add")
-        elif "without this node for over a minute" in advice:
+        elif "does not list this node for over a minute" in advice:
             return is_overdue and self._rejoin_if_forgotten(node, problem["what"], reports)
         elif helpers and (rejoin := re.search(r"cluster join (--add|--drop)", advice)):
             self._attempt(self.join, node, helpers[0], rejoin[1])
