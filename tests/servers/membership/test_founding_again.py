@@ -27,6 +27,7 @@ class ResetMachines(JoinTest):
         self.branch.join(self.first.invite()[0], "--add")
         self.peer.join(self.first.invite()[0])
         self.assertConsecutiveFinal([self.peer], 4)
+        self.peer.ctl("add", "prepaid", "-60", "--of", "101", "--per", "none", "--reason", "paid")
         eventually(lambda: os.path.exists(self.peer.file("admissions")) and
                    os.path.getsize(self.peer.file("admissions")) > 256, 30, "the peer has both proofs of admission")
         for node in self.nodes:
@@ -47,10 +48,11 @@ class ResetMachines(JoinTest):
         eventually(lambda: "ignoring n3" in first.log() or "n3" in first.listed(), 30, "the peer introduces itself")
         self.assertEqual(list(first.listed()), ["n1", "n2"])
         token, = first.invite()
-        self.assertIn("was reset, and is now in another cluster", peer.join(token, code=1))
+        self.assertRegex(peer.join(token, code=1),
+                         "was reset, and is now in another cluster.* already has part of this machine's log")
         self.assertEqual((list(first.listed()), first.total("hits")), (["n1", "n2"], 3))
         # The cluster has all of the peer's counts but one, and cannot tell that the branch's are among them.
-        self.assertIn("counters are not added", peer.join(token, "--add", code=1))
+        self.assertRegex(peer.join(token, "--add", code=1), "prepaid of 101: 60.*counters are not added")
         self.wait_well(self.nodes)
         self.wait_total(self.nodes, 3)
 

@@ -1,5 +1,7 @@
 #include "replica/ctl/cmd/cluster/merge/merge_precheck.h"
 
+#include <string.h>
+
 #include "common/request/key.h"
 #include "replica/ctl/cmd/cluster/merge/added_positions.h"
 #include "replica/ctl/cmd/cluster/merge/comparison.h"
@@ -40,6 +42,9 @@ static bool shares_blocks(const json_t *joined)
 static bool would_merge(const struct run *r)
 {
     const json_t *cluster = r->check->inventory;
+    const char *cluster_id = json_get_text(cluster, "cluster", "");
+    /* A reset first machine keeps its cluster id together with the blocks that record it. */
+    const bool has_same_origin = strcmp(cluster_id, r->log.cluster) == 0;
     json_auto_t *joined = json_object();
 
     (void)json_object_update(joined, json_object_get(cluster, "joined"));
@@ -49,10 +54,11 @@ static bool would_merge(const struct run *r)
                .is_to_merge = true,
                .log_id = r->log.id,
                .former_cluster = r->log.cluster,
-               .cluster = json_get_text(cluster, "cluster", ""),
+               .cluster = cluster_id,
                .former_claims = json_object_get(r->own, "joined"),
                .cluster_claims = joined,
-               .shares_blocks = shares_blocks(joined)}) == MERGE_PLAN_MERGE;
+               .shares_blocks = has_same_origin || shares_blocks(joined)}) ==
+           MERGE_PLAN_MERGE;
 }
 
 /* ---- obstacles ---- */
