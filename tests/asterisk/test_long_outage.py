@@ -96,10 +96,24 @@ class Retries(LongOutageTest):
         self.node_.start()
         self.assertAllCounted()
 
+    def wait_one_holder(self):
+        eventually(lambda: self.retrying_channels() == 2, 60, "only the retrier and one holder are left")
+
+    def test_holders_that_have_started_together_pass_their_reports_to_the_latest(self):
+        self.place_calls(8)
+        self.wait_one_holder()
+        # Like reports that arrive at the same instant, the next ones then find no holder.
+        holder, = re.findall(r"(TALLY_HOLDER_\S+)=", self.office.ami.cli("dialplan show globals"))
+        self.office.ami.cli(f"dialplan set global {holder} none")
+        self.place_calls(8)
+        self.wait_one_holder()
+        self.node_.start()
+        self.assertAllCounted()
+
     def test_one_channel_retries_forty_reports_and_logs_at_most_30_mb_a_day(self):
         self.place_calls(40)
         self.end_round(DAY - HOUR)
-        self.assertLessEqual(self.retrying_channels(), OUTAGE_CHANNELS)
+        self.wait_one_holder()
         start = len(self.office.pbx.flush_log())
         self.wait_executed("send@tally-minutes:3", 3, start, 60)
         log = self.office.pbx.log()[start:]

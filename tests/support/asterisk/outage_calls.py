@@ -18,7 +18,7 @@ from support.harness import ROOT, alive, eventually
 PHONES = "101", "102", "103", "104"
 MONTHLY = "minutes,of=phone,per=month"
 SENDERS = 32  # The most first attempts that wait for a frozen node.
-# The retrier and the holder. Calls that end at the same instant can each start one more holder.
+# The retrier and the holder. Calls that end at the same instant can each start one more holder, for up to 11 s.
 OUTAGE_CHANNELS = 2 + len(PHONES)
 EXTRA_CHANNELS = SENDERS + OUTAGE_CHANNELS + len(PHONES)
 BACKLOG = SENDERS + 24  # So many calls exceed that.
