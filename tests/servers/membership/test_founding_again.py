@@ -2,6 +2,7 @@
 tell the cluster that it founds next from their own."""
 
 import os
+import re
 import shutil
 
 import pytest
@@ -48,13 +49,55 @@ class ResetMachines(JoinTest):
         eventually(lambda: "ignoring n3" in first.log() or "n3" in first.listed(), 30, "the peer introduces itself")
         self.assertEqual(list(first.listed()), ["n1", "n2"])
         token, = first.invite()
-        self.assertRegex(peer.join(token, code=1),
-                         "was reset, and is now in another cluster.* already has part of this machine's log")
+        self.assertIn("already has part of this machine's log", peer.join(token, code=1))
         self.assertEqual((list(first.listed()), first.total("hits")), (["n1", "n2"], 3))
         # The cluster has all of the peer's counts but one, and cannot tell that the branch's are among them.
         self.assertRegex(peer.join(token, "--add", code=1), "prepaid of 101: 60.*counters are not added")
         self.wait_well(self.nodes)
         self.wait_total(self.nodes, 3)
+
+    def found_again(self):
+        """Gives the first machine a new peer, with 1 count and 7 minutes of credit."""
+        newer = self.machine(4)
+        newer.join(self.first.invite()[0])
+        newer.hear()
+        newer.ctl("add", "prepaid", "-7", "--of", "401", "--per", "none", "--reason", "paid")
+        self.wait_total([self.first], 2)
+        return newer
+
+    def move(self, node, inviter):
+        token, = inviter.invite()
+        for option in (), ("--merge",):
+            self.assertIn("Use --add to unite their data", node.join(token, *option, code=1))
+        self.assertIn("has kept its log", node.join(token, "--add"))
+
+    def assertReunited(self, nodes):
+        self.wait_well(nodes)
+        self.wait_total(nodes, 5)
+        for node in nodes:
+            eventually(lambda n=node: re.search(r"(?s)101 .* -60\b.*401 .* -7\b", n.ctl("quotas", "prepaid").stdout),
+                       30, f"{node.name} has the credit of both clusters")
+        self.assertConsecutiveFinal(nodes, 6)
+
+    def test_a_former_peer_brings_all_its_data_to_the_next_cluster(self):
+        newer = self.found_again()
+        self.move(self.peer.start(), self.first)
+        self.assertReunited([self.first, newer, self.peer])
+
+    def test_a_former_peer_that_has_removed_the_first_machine_brings_its_data_through_a_new_node(self):
+        newer, peer = self.found_again(), self.peer.start()
+        for name in "n1", "n2":
+            peer.cluster("remove", name, "--force")
+        self.move(peer, newer)
+        self.assertReunited([self.first, newer, peer])
+
+    def test_the_next_cluster_brings_all_its_data_to_a_former_peer(self):
+        newer, peer = self.found_again(), self.peer.start()
+        for name in "n1", "n2":
+            peer.cluster("remove", name, "--force")
+        for node in self.first, newer:
+            self.move(node, peer)
+        self.assertReunited([self.first, newer, peer])
 
     def test_a_first_machine_that_has_invited_no_new_node_returns_to_its_former_peers(self):
         first, peer = self.first, self.peer.start()

@@ -43,7 +43,7 @@ static bool would_merge(const struct run *r)
 {
     const json_t *cluster = r->check->inventory;
     const char *cluster_id = json_get_text(cluster, "cluster", "");
-    /* A reset first machine keeps its cluster id together with the blocks that record it. */
+    /* Such a log is compared only in the case ORIGIN_COMMON_JOIN (common_origin.h). */
     const bool has_same_origin = strcmp(cluster_id, r->log.cluster) == 0;
     json_auto_t *joined = json_object();
 
