@@ -103,7 +103,7 @@ class Retries(LongOutageTest):
         self.place_calls(8)
         self.wait_one_holder()
         # Like reports that arrive at the same instant, the next ones then find no holder.
-        holder, = re.findall(r"(TALLY_HOLDER_\S+)=", self.office.ami.cli("dialplan show globals"))
+        holder, = re.findall(rf"(TALLY_HOLDER_\S+{self.node_.port})=", self.office.ami.cli("dialplan show globals"))
         self.office.ami.cli(f"dialplan set global {holder} none")
         self.place_calls(8)
         self.wait_one_holder()
