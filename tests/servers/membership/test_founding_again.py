@@ -42,7 +42,7 @@ class ResetMachines(JoinTest):
         for node in nodes:
             eventually(lambda n=node: n.total("hits") == total, 30, f"{node.name} has the total {total}")
 
-    def test_a_former_peer_enters_the_next_cluster_only_as_a_new_node(self):
+    def test_a_former_peer_moves_alone_if_both_clusters_have_added_the_same_machine(self):
         first, branch, peer = self.first, self.branch.start(), self.peer
         branch.join(first.invite()[0], "--add")
         peer.start()
@@ -65,12 +65,6 @@ class ResetMachines(JoinTest):
         self.wait_total([self.first], 2)
         return newer
 
-    def move(self, node, inviter):
-        token, = inviter.invite()
-        for option in (), ("--merge",):
-            self.assertIn("Use --add to unite their data", node.join(token, *option, code=1))
-        self.assertIn("has kept its log", node.join(token, "--add"))
-
     def assertReunited(self, nodes):
         self.wait_well(nodes)
         self.wait_total(nodes, 5)
@@ -79,24 +73,20 @@ class ResetMachines(JoinTest):
                        30, f"{node.name} has the credit of both clusters")
         self.assertConsecutiveFinal(nodes, 6)
 
-    def test_a_former_peer_brings_all_its_data_to_the_next_cluster(self):
-        newer = self.found_again()
-        self.move(self.peer.start(), self.first)
-        self.assertReunited([self.first, newer, self.peer])
-
-    def test_a_former_peer_that_has_removed_the_first_machine_brings_its_data_through_a_new_node(self):
+    def test_one_join_of_a_former_peer_unites_both_clusters_with_all_their_data(self):
         newer, peer = self.found_again(), self.peer.start()
-        for name in "n1", "n2":
-            peer.cluster("remove", name, "--force")
-        self.move(peer, newer)
+        peer.cluster("remove", "n2", "--force")
+        peer.join(self.first.invite()[0])
         self.assertReunited([self.first, newer, peer])
 
-    def test_the_next_cluster_brings_all_its_data_to_a_former_peer(self):
+    def test_a_former_peer_that_is_left_alone_brings_its_data_with_add(self):
         newer, peer = self.found_again(), self.peer.start()
         for name in "n1", "n2":
             peer.cluster("remove", name, "--force")
-        for node in self.first, newer:
-            self.move(node, peer)
+        token, = newer.invite()
+        for option in (), ("--merge",):
+            self.assertIn("Use --add to unite their data", peer.join(token, *option, code=1))
+        self.assertIn("has kept its log", peer.join(token, "--add"))
         self.assertReunited([self.first, newer, peer])
 
     def test_a_first_machine_that_has_invited_no_new_node_returns_to_its_former_peers(self):

@@ -1,9 +1,9 @@
 /* replica/ctl/cmd/cluster/merge/common_origin.h: Recognizes two clusters that have the same cluster id.
  *
  * That happens when a machine founds a cluster after it was reset to an early image, or after it was
- * removed. A node that moves between the two keeps its log, like a former member, and replication
- * unites their data. The only exception is a third machine's data that both have taken in: each has
- * written that in blocks of its own, so it would count twice. */
+ * removed. They never unite on their own (founding.h). In a join, the node keeps its log, and
+ * replication unites their data. The only exception is a third machine's data that both have taken
+ * in: each has written that in blocks of its own, so it would count twice. */
 #ifndef REPLICA_CTL_CMD_CLUSTER_MERGE_COMMON_ORIGIN_H
 #define REPLICA_CTL_CMD_CLUSTER_MERGE_COMMON_ORIGIN_H
 #include "replica/ctl/lib/ctl.h"
